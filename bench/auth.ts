@@ -33,7 +33,7 @@ const usesTls = process.argv[4] === 'tls'
 const tlsPorts = await Promise.all([freePort(), freePort(), freePort()])
 const tlsUrlOf = (name: string): string => `https://127.0.0.1:${tlsPorts[Number(name.slice(1)) - 1]}`
 /** Avoids `--auto-tls`, because handshakes with its P-521 keys would take up most of a short run. */
-const { certFile, keyFile } = await new TestAuthority().writeSide(workspace.folder('tls'))
+const { certFile, keyFile } = await new TestAuthority().writeSide(workspace.createFolder('tls'))
 const cluster = await BenchCluster.start(withTls(resolveContender('muster')), workspace)
 const ratios: Ratios[] = []
 await setUp((await cluster.leader()).clientUrl)
@@ -43,13 +43,13 @@ for (let round = 1; round <= rounds; round += 1) {
   ratios.push(measured)
 }
 const medianOf = (name: keyof Ratios): number => median(ratios.map((each) => each[name]))
-const all: Ratios = {
+const medianRatios: Ratios = {
   get: medianOf('get'),
   put: medianOf('put'),
   getCpu: medianOf('getCpu'),
   putCpu: medianOf('putCpu'),
 }
-console.log(`median of ${rounds}: ${formatRatios(all)}`)
+console.log(`median of ${rounds}: ${formatRatios(medianRatios)}`)
 await cluster.stop()
 process.exit(0)
 
@@ -124,8 +124,8 @@ function emptyTotals(): { readonly on: Total; readonly off: Total } {
   return { on: { operations: 0, seconds: 0, cpuMicros: 0 }, off: { operations: 0, seconds: 0, cpuMicros: 0 } }
 }
 
-function ratio({ on, off }: ReturnType<typeof emptyTotals>, of: (total: Total) => number): number {
-  return of(on) / of(off)
+function ratio({ on, off }: ReturnType<typeof emptyTotals>, metricOf: (total: Total) => number): number {
+  return metricOf(on) / metricOf(off)
 }
 
 async function setUp(url: string): Promise<void> {

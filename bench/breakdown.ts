@@ -12,13 +12,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { BenchCluster } from './cluster.ts'
 import { isInstalled, resolveContender } from './contenders.ts'
-import { FULL_EFFORT } from './options.ts'
+import { FULL_WORKLOAD } from './options.ts'
 import { requestJobs } from './rows/requests.ts'
 import { watchJob } from './rows/watch.ts'
 import { Workspace } from './workspace.ts'
 
 /** Sampling begins when the keys are written and the warm-up is over, and ends before the load does. */
-const EFFORT = { ...FULL_EFFORT, warmUpSeconds: 2, seconds: 7 }
+const WORKLOAD = { ...FULL_WORKLOAD, warmUpSeconds: 2, seconds: 7 }
 const SAMPLING_FROM_MS = 4500
 const SAMPLING_SECONDS = 4
 const REPORT_BYTES_MAX = 64 * 1024 * 1024
@@ -43,14 +43,17 @@ if (!isInstalled('perf') || !isInstalled('wrk') || selectedRows.some((name) => !
   process.exit(2)
 }
 const workspace = new Workspace()
-const file = join(workspace.folder('perf'), 'samples')
+const file = join(workspace.createFolder('perf'), 'samples')
 const cluster = await BenchCluster.start(resolveContender('muster'), workspace)
 printRow(['row', ...CATEGORIES.map(([title]) => title)])
 printRow(['---', ...CATEGORIES.map(() => '---:')])
 for (const [at, job] of jobs.entries()) {
   const name = names[at] ?? ''
   if (selectedRows.length > 0 && !selectedRows.includes(name)) continue
-  await Promise.all([job.run({ cluster, workspace, effort: EFFORT, selectedRows: new Set([name]) }), record()])
+  await Promise.all([
+    job.run({ cluster, workspace, workload: WORKLOAD, selectedRows: new Set([name]) }),
+    recordSamples(),
+  ])
   const samples = (await perf('script', '-i', file, '-F', 'comm,ip,dso')).trimEnd().split('\n')
   const byCategory = Map.groupBy(samples, (sample) => CATEGORIES.find(([, pattern]) => pattern.test(sample)))
   printRow([
@@ -61,7 +64,7 @@ for (const [at, job] of jobs.entries()) {
 await cluster.stop()
 process.exit(0)
 
-async function record(): Promise<void> {
+async function recordSamples(): Promise<void> {
   await sleep(SAMPLING_FROM_MS)
   await perf('record', '-a', '-N', '-e', 'cpu-clock', '-F', '999', '-o', file, 'sleep', `${SAMPLING_SECONDS}`)
 }

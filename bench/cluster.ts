@@ -110,7 +110,7 @@ export class BenchCluster {
     nodeArgs: readonly string[] = [],
     count = MEMBERS,
   ): Promise<BenchCluster> {
-    const folder = workspace.folder('cluster')
+    const folder = workspace.createFolder('cluster')
     const ports = await Promise.all(Array.from({ length: count * 2 }, freePort))
     const url = (at: number) => `http://127.0.0.1:${ports[at]}`
     const names = Array.from({ length: count }, (_, at) => `m${at + 1}`)
@@ -181,12 +181,12 @@ export class BenchCluster {
 
   /** Sends a signal to one member and waits until its process has exited. */
   async terminate(member: BenchMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    await this.#process(member).terminate(signal)
+    await this.#processOf(member).terminate(signal)
   }
 
   /** Restarts a stopped member with its existing data. Does not wait until it serves requests. */
   restart(member: BenchMember): void {
-    this.#process(member).start()
+    this.#processOf(member).start()
   }
 
   /** Kills all members. Their data is temporary, and a graceful shutdown is not being measured. */
@@ -194,7 +194,7 @@ export class BenchCluster {
     await Promise.all(this.#members.map((member) => member.terminate('SIGKILL')))
   }
 
-  #process(member: BenchMember): MemberProcess {
+  #processOf(member: BenchMember): MemberProcess {
     const found = this.#members.find((one) => one === member)
     if (found === undefined) throw new Error(`${member.options.name} is no member of this cluster`)
     return found

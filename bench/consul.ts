@@ -25,14 +25,14 @@ export async function startConsul(
   const ports = await Promise.all(
     Array.from({ length: count }, () => Promise.all([freePort(), freePort(), freePort()])),
   )
-  const errorFile = join(workspace.folder('consul'), 'errors')
+  const errorFile = join(workspace.createFolder('consul'), 'errors')
   const pids = ports.map(([http, lan, server], at) => {
     const settings = `ports { http=${http} serf_lan=${lan} server=${server} serf_wan=-1 dns=-1 grpc=-1 }
       limits { http_max_conns_per_client=${CONNECTIONS_MAX} } disable_update_check=true`
     const args = [
       ...['agent', '-server', `-bootstrap-expect=${count}`, '-bind=127.0.0.1', '-log-level=error'],
       `-node=c${at}`,
-      `-data-dir=${workspace.folder('consul')}`,
+      `-data-dir=${workspace.createFolder('consul')}`,
       `-retry-join=127.0.0.1:${ports[0]?.[1]}`,
       ...[settings, ...extraSettings].map((text) => `-hcl=${text}`),
     ]

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path'
 import process from 'node:process'
 
 /** The root of this checkout. */
-export const ROOT = resolve(import.meta.dirname, '..')
+export const CHECKOUT_ROOT = resolve(import.meta.dirname, '..')
 
 /** The options that one member is started with. */
 export interface MemberOptions {
@@ -38,7 +38,7 @@ export interface Contender {
  */
 export function resolveContender(name: string): Contender {
   if (name === 'etcd') return etcdContender()
-  const root = name === 'muster' ? ROOT : resolve(name)
+  const root = name === 'muster' ? CHECKOUT_ROOT : resolve(name)
   if (!existsSync(serverScriptOf(root))) throw new Error(`${serverScriptOf(root)} is missing: npm run build makes it`)
   return musterContender(root, name === 'muster' ? 'muster' : 'other muster')
 }

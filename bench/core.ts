@@ -1,14 +1,14 @@
 /**
  * Microbenchmarks for the parts of a write that do no I/O: encoding, decoding and applying commands, and listing keys.
  *
- * Prints microseconds of CPU time per operation (the longest slice is wall time), so that a busy machine does not distort the results.
- * Usage: `node bench/core.ts [operations]`.
+ * Prints microseconds of CPU time per operation, so that a busy machine does not distort the results. Sorting a listing yields between
+ * slices of work, and the longest slice is reported in wall time. Usage: `node bench/core.ts [operations]`.
  */
 import { Packr } from 'msgpackr'
 import type { Command } from '../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../src/store/commands/command-codec.ts'
 import { StateMachine } from '../src/store/state-machine.ts'
-import { sortListing, takeListing } from '../src/store/tree/listing.ts'
+import { captureListing, sortListing } from '../src/store/tree/listing.ts'
 import type { Node } from '../src/store/tree/node.ts'
 import { randomValue } from './requests.ts'
 
@@ -58,13 +58,13 @@ for (const round of ['create', 'replace']) {
   report(`decode and apply a set (${round})`, start, count)
 }
 
-const listing = cpuMs()
-const listed = takeListing(store.tree.find('/') as Node, { recursive: true })
-report(`take a recursive listing of ${count} keys, in all`, listing, 1)
-let longest = 0
-const sorting = cpuMs()
+const listStartMs = cpuMs()
+const listed = captureListing(store.tree.find('/') as Node, { recursive: true })
+report(`take a recursive listing of ${count} keys, in all`, listStartMs, 1)
+let longestSliceMs = 0
+const sortStartMs = cpuMs()
 for (let slice = performance.now(), work = sortListing(listed); work.next().done !== true; slice = performance.now()) {
-  longest = Math.max(longest, performance.now() - slice)
+  longestSliceMs = Math.max(longestSliceMs, performance.now() - slice)
 }
-report('  sort it, in all', sorting, 1)
-console.log(`${'  longest slice'.padEnd(52)} ${(longest * 1000).toFixed(0).padStart(9)} us`)
+report('  sort it, in all', sortStartMs, 1)
+console.log(`${'  longest slice'.padEnd(52)} ${(longestSliceMs * 1000).toFixed(0).padStart(9)} us`)

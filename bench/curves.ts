@@ -3,7 +3,7 @@
  * PATH.
  *
  * Writes one chart per curve and a file with all numbers, on which `docs/capacity.md` is based. Each curve is measured for one contender
- * and immediately afterwards for the other. With several rounds, the medians are reported.
+ * (muster or etcd) and immediately afterwards for the other. With several rounds, the medians are reported.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,53 +51,56 @@ const workspace = new Workspace()
 const machine = describeMachine(contenders)
 mkdirSync(values.out, { recursive: true })
 
-const numbers: Record<string, object> = {}
+const resultsByCurve: Record<string, object> = {}
 for (const curve of selected) {
-  const at = values.quick ? curve.quickAt : curve.at
+  const xValues = values.quick ? curve.quickXValues : curve.xValues
   const rounds = contenders.map((): Point[][] => [])
   for (let round = 0; round < Number(values.rounds); round += 1) {
     const order = contenders.map((_, index) => index)
     if (round % 2 === 1) order.reverse()
-    for (const index of order) rounds[index]?.push(await measureCurve(curve, at, index))
+    for (const index of order) rounds[index]?.push(await measureCurve(curve, xValues, index))
   }
   const lines = contenders.map(
-    ({ label }, index): ContenderPoints => ({ label, points: medians(at, rounds[index] ?? []) }),
+    ({ label }, index): ContenderPoints => ({ label, points: medians(xValues, rounds[index] ?? []) }),
   )
-  writeFileSync(join(values.out, `${curve.name}.svg`), drawCurve(curve, at, lines))
-  numbers[curve.name] = {
-    axis: curve.axis,
-    at,
+  writeFileSync(join(values.out, `${curve.name}.svg`), drawCurve(curve, xValues, lines))
+  resultsByCurve[curve.name] = {
+    axis: curve.xAxisLabel,
+    at: xValues,
     ...Object.fromEntries(lines.map(({ label, points }) => [label, points])),
   }
 }
 const metadata = { ...machine, effort: `${values.rounds} rounds, ${seconds} s a point` }
-const all = selected.length === CURVES.length
-const file = join(values.out, all ? 'numbers.json' : `numbers-${selected.map(({ name }) => name).join('-')}.json`)
-writeFileSync(file, `${JSON.stringify({ ...metadata, curves: numbers }, null, 1)}\n`)
+const hasAllCurves = selected.length === CURVES.length
+const file = join(
+  values.out,
+  hasAllCurves ? 'numbers.json' : `numbers-${selected.map(({ name }) => name).join('-')}.json`,
+)
+writeFileSync(file, `${JSON.stringify({ ...metadata, curves: resultsByCurve }, null, 1)}\n`)
 process.exit(0)
 
-async function measureCurve(curve: Curve, at: readonly number[], index: number): Promise<Point[]> {
-  const subject = contenders[index]
-  if (subject === undefined) throw new Error(`there is no contender ${index}`)
+async function measureCurve(curve: Curve, xValues: readonly number[], index: number): Promise<Point[]> {
+  const contender = contenders[index]
+  if (contender === undefined) throw new Error(`there is no contender ${index}`)
   const points: Point[] = []
   try {
-    for await (const point of curve.measure({ contender: subject, workspace, seconds }, at)) {
+    for await (const point of curve.measure({ contender, workspace, seconds }, xValues)) {
       const text = Object.entries(point).map(([id, value]) => `${id} ${value.toFixed(value < 100 ? 2 : 0)}`)
-      process.stderr.write(`${curve.name} ${at[points.length]} ${subject.label}: ${text.join(', ')}\n`)
+      process.stderr.write(`${curve.name} ${xValues[points.length]} ${contender.label}: ${text.join(', ')}\n`)
       points.push(point)
     }
   } catch (error) {
     // etcd may fail requests before it reaches a million keys. Keep the points measured until then.
-    if (subject.label !== 'etcd' || points.length === 0) throw error
-    process.stderr.write(`${curve.name} ${at[points.length]} etcd: its line ends here: ${String(error)}\n`)
+    if (contender.label !== 'etcd' || points.length === 0) throw error
+    process.stderr.write(`${curve.name} ${xValues[points.length]} etcd: its line ends here: ${String(error)}\n`)
   }
   return points
 }
 
 /** The median of each value at each point, rounded to the precision of the measurement. */
-function medians(at: readonly number[], rounds: readonly (readonly Point[])[]): readonly Point[] {
+function medians(xValues: readonly number[], rounds: readonly (readonly Point[])[]): readonly Point[] {
   const pointCount = Math.min(...rounds.map(({ length }) => length))
-  return at.slice(0, pointCount).map((_, pointIndex) => {
+  return xValues.slice(0, pointCount).map((_, pointIndex) => {
     const ids = Object.keys(rounds[0]?.[pointIndex] ?? {})
     return Object.fromEntries(
       ids.map((id) => {

@@ -27,7 +27,7 @@ export async function runDnsLoad({ port, questions, window, onResponse }: DnsLoa
   const socket = createSocket('udp4')
   socket.connect(port, '127.0.0.1')
   await once(socket, 'connect')
-  let [responses, sent, lastMs] = [0, 0, performance.now()]
+  let [responses, sent, lastResponseMs] = [0, 0, performance.now()]
   let failure: Error | undefined
   const send = (): void => socket.send(packets[sent++ % packets.length] as Buffer, () => {})
   socket.on('error', (error) => {
@@ -35,13 +35,13 @@ export async function runDnsLoad({ port, questions, window, onResponse }: DnsLoa
   })
   socket.on('message', (packet) => {
     responses += 1
-    lastMs = performance.now()
+    lastResponseMs = performance.now()
     onResponse?.(packet)
     send()
   })
   for (let at = 0; at < window; at += 1) send()
   const watchdog = setInterval(() => {
-    if (performance.now() - lastMs > RESEND_AFTER_MS) for (let at = 0; at < window; at += 1) send()
+    if (performance.now() - lastResponseMs > RESEND_AFTER_MS) for (let at = 0; at < window; at += 1) send()
   }, RESEND_AFTER_MS)
   await sleep(ms)
   clearInterval(watchdog)

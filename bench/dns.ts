@@ -16,7 +16,7 @@ import { runDnsLoad } from './dns-load.ts'
 
 const SERVICES = 200
 const INSTANCES = 10
-const WINDOW = 100
+const IN_FLIGHT = 100
 const WARM_UP_MS = 2_000
 const seconds = Number(process.argv[2] ?? 5)
 
@@ -36,9 +36,9 @@ const CASES: readonly QueryCase[] = [
 await using server = await startServer()
 await using client = server.client()
 for (let at = 0; at < SERVICES; at += 1) {
-  for (let one = 0; one < INSTANCES; one += 1) {
-    const record = { host: `10.0.${at}.${one}`, port: 80, tags: [`i${one}`] }
-    await client.set(`/services/s${at}/${one}`, JSON.stringify(record))
+  for (let instance = 0; instance < INSTANCES; instance += 1) {
+    const record = { host: `10.0.${at}.${instance}`, port: 80, tags: [`i${instance}`] }
+    await client.set(`/services/s${at}/${instance}`, JSON.stringify(record))
   }
 }
 const MUSTER = join(import.meta.dirname, '../bin/muster.ts')
@@ -63,7 +63,7 @@ async function measure(args: readonly string[], cases: readonly QueryCase[]): Pr
         type: queryCase.type,
         name: queryCase.name(at),
       }))
-      const load = { port, questions, window: WINDOW }
+      const load = { port, questions, window: IN_FLIGHT }
       await runDnsLoad(load, WARM_UP_MS)
       const pids = [child.pid as number]
       const [beganMs, before] = [performance.now(), cpuMicros(pids)]

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BenchCluster } from './cluster.ts'
-import { ROOT, resolveContender } from './contenders.ts'
+import { CHECKOUT_ROOT, resolveContender } from './contenders.ts'
 import { cpuMicros, peakResidentBytes } from './cpu.ts'
 import { runLoad } from './load.ts'
 import { Workspace } from './workspace.ts'
@@ -32,7 +32,7 @@ const { errors } = await runLoad(workspace, {
 if (errors > 0) throw new Error(`${errors} of ${keys} writes to etcd failed`)
 
 const beganMs = performance.now()
-const args = [join(ROOT, 'dist/bin/muster.js'), 'import', '--once', '--from', from, '--to', to]
+const args = [join(CHECKOUT_ROOT, 'dist/bin/muster.js'), 'import', '--once', '--from', from, '--to', to]
 const command = workspace.spawn(process.execPath, args, { output: 'drop' })
 const used = { cpuSeconds: 0, peakMib: 0 }
 // The kernel's counters disappear when the process exits, so the last poll is used as the final value.

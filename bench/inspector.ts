@@ -14,7 +14,7 @@ interface InspectorResponse {
 export class Inspector {
   readonly #socket: WebSocket
   readonly #pendingCalls = new Map<number, { resolve: (result: unknown) => void; reject: (error: Error) => void }>()
-  #calls = 0
+  #lastCallId = 0
 
   private constructor(socket: WebSocket) {
     this.#socket = socket
@@ -42,7 +42,7 @@ export class Inspector {
 
   /** Calls a method of the protocol and returns its result. */
   call(method: string, params: Readonly<Record<string, unknown>> = {}): Promise<unknown> {
-    const id = ++this.#calls
+    const id = ++this.#lastCallId
     return new Promise((resolve, reject) => {
       this.#pendingCalls.set(id, { resolve, reject })
       this.#socket.send(JSON.stringify({ id, method, params }))

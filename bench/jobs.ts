@@ -1,4 +1,7 @@
-/** Lists all benchmark jobs in the order in which they run. Jobs that share a cluster come first, and jobs that kill members come last. */
+/**
+ * Lists all benchmark jobs in the order in which they run. A job measures one or more rows of the results table. Jobs that share a cluster
+ * come first, and jobs that kill members come last.
+ */
 
 import type { BenchRow, DeploymentJob, Job } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
@@ -8,7 +11,7 @@ import { discoveryJobs } from './rows/discovery.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { fleetJobs } from './rows/fleet.ts'
 import { recoveryJobs } from './rows/recovery.ts'
-import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
+import { coldStartJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
 import { supervisorJob } from './rows/supervisor.ts'
@@ -24,7 +27,7 @@ export const JOBS: readonly (Job | DeploymentJob)[] = [
   ttlJob,
   ...discoveryJobs,
   ...longValueJobs,
-  freshJob,
+  coldStartJob,
   startJob,
   supervisorJob,
   bulkJob,

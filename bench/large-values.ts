@@ -9,7 +9,7 @@ import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { Client } from 'undici'
 import { BenchCluster, type BenchMember } from './cluster.ts'
-import { type Contender, ROOT, resolveContender } from './contenders.ts'
+import { CHECKOUT_ROOT, type Contender, resolveContender } from './contenders.ts'
 import { cpuMicros } from './cpu.ts'
 import { INSPECTOR_ARGS, Inspector } from './inspector.ts'
 import { runLoad } from './load.ts'
@@ -42,13 +42,13 @@ const { values } = parseArgs({
 const seconds = Number(values.seconds)
 const workspace = new Workspace()
 const nodeArgs = values.profile === undefined ? [] : INSPECTOR_ARGS
-const subject = resolveContender(values.subject)
+const contender = resolveContender(values.subject)
 const timeouts = [`--election-timeout=${values.election}`, `--heartbeat-interval=${Number(values.election) / 10}`]
 const command: Contender['command'] = (options, args) => {
-  const base = subject.command(options, args)
+  const base = contender.command(options, args)
   return { ...base, args: [...base.args, ...timeouts] }
 }
-const cluster = await BenchCluster.start({ ...subject, command }, workspace, nodeArgs)
+const cluster = await BenchCluster.start({ ...contender, command }, workspace, nodeArgs)
 const { members } = cluster
 const leader = await cluster.leader()
 
@@ -57,12 +57,12 @@ const termBefore = await termOf(leader)
 const cpuBefore = cpuMicros(cluster.pids)
 const profiled = values.profile === 'follower' ? members.find((member) => member !== leader) : leader
 const inspector = values.profile === undefined ? undefined : await startProfile(profiled ?? leader)
-const small: { readonly ms: number; readonly failed: boolean }[] = []
+const smallWrites: { readonly ms: number; readonly failed: boolean }[] = []
 const end = performance.now() + seconds * 1000
 const targets = values.to === 'leader' ? [leader] : members
 const clientsPerTarget = Math.floor(Number(values.clients) / targets.length)
 const remainder = Number(values.clients) - clientsPerTarget * targets.length
-const large = await Promise.all([
+const largeResults = await Promise.all([
   ...targets.map((member, at) => writeLarge(member, clientsPerTarget + (at < remainder ? 1 : 0))),
   ...Array.from({ length: SMALL_CLIENTS }, (_, at) => writeSmall(members[at % members.length] ?? leader, at)),
 ])
@@ -70,16 +70,16 @@ const cpuSeconds = (cpuMicros(cluster.pids) - cpuBefore) / 1e6
 if (inspector !== undefined) {
   const { profile } = (await inspector.call('Profiler.stop')) as { readonly profile: CpuProfile }
   inspector.close()
-  console.log(renderProfile(profile, ROOT, 45))
+  console.log(renderProfile(profile, CHECKOUT_ROOT, 45))
 }
 const stalls = await Promise.all(members.map((member) => longestStall(member)))
-const times = small.map(({ ms }) => ms).sort((a, b) => a - b)
-const results = large.filter((result) => result !== undefined)
+const times = smallWrites.map(({ ms }) => ms).sort((a, b) => a - b)
+const results = largeResults.filter((result) => result !== undefined)
 const written = results.reduce((sum, { operations, errors }) => sum + operations - errors, 0)
 const formatInteger = (number: number): string => number.toFixed(0)
 console.log(`elections ${(await termOf(await cluster.leader())) - termBefore}`)
 console.log(
-  `small writes ${times.length}, failed ${small.filter(({ failed }) => failed).length}, ms: median ${percentile(times, 50).toFixed(1)}, ` +
+  `small writes ${times.length}, failed ${smallWrites.filter(({ failed }) => failed).length}, ms: median ${percentile(times, 50).toFixed(1)}, ` +
     `p90 ${formatInteger(percentile(times, 90))}, p99 ${formatInteger(percentile(times, 99))}, longest ${formatInteger(times.at(-1) ?? 0)}`,
 )
 console.log(
@@ -112,7 +112,7 @@ async function writeSmall(member: BenchMember, at: number): Promise<undefined> {
         return statusCode >= 400
       })
       .catch(() => true)
-    small.push({ ms: performance.now() - startMs, failed })
+    smallWrites.push({ ms: performance.now() - startMs, failed })
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
   }
   await client.close()

@@ -26,7 +26,7 @@ export interface LoadSpec {
 }
 
 /** The result of a load run. */
-export interface LoadResult {
+export interface LoadRunResult {
   readonly operations: number
   readonly seconds: number
   readonly p50Ms: number
@@ -42,7 +42,7 @@ export interface ReplaySpec extends Pick<LoadSpec, 'url' | 'connections' | 'seco
   readonly fromMs: number
 }
 
-export interface ReplayResult extends LoadResult {
+export interface ReplayLoadResult extends LoadRunResult {
   /** The total size of all responses, including headers. */
   readonly bytes: number
 }

@@ -5,7 +5,7 @@
 import { performance } from 'node:perf_hooks'
 import process from 'node:process'
 import { Client } from 'undici'
-import type { LoadResult, LoadSpec } from './load-spec.ts'
+import type { LoadRunResult, LoadSpec } from './load-spec.ts'
 import { FORM_HEADERS, formOf, REQUEST_MS_MAX, randomValue } from './requests.ts'
 import { latenciesOf } from './statistics.ts'
 
@@ -21,25 +21,25 @@ const read = {
 }
 const write = { ...read, method: 'PUT', headers: { ...read.headers, ...FORM_HEADERS } }
 const latenciesMs: number[] = []
-let started = 0
+let startedCount = 0
 let errors = 0
 
 const begin = performance.now()
 const end = begin + spec.seconds * 1000
 await Promise.all(Array.from({ length: spec.connections }, loop))
 const seconds = (performance.now() - begin) / 1000
-const result: LoadResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors }
+const result: LoadRunResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors }
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(): Promise<void> {
   // Benchmark members use self-signed certificates.
   const connect = { rejectUnauthorized: false }
   const client = new Client(spec.url, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX, connect })
-  while (mayStart()) {
+  while (hasMoreRequests()) {
     const sent = performance.now()
     try {
-      const isWrite = spec.method === 'PUT' || (spec.method === 'mixed' && started % 10 === 0)
-      const response = await client.request({ ...(isWrite ? nextWrite() : read), path: pathOf(started++) })
+      const isWrite = spec.method === 'PUT' || (spec.method === 'mixed' && startedCount % 10 === 0)
+      const response = await client.request({ ...(isWrite ? nextWrite() : read), path: pathOf(startedCount++) })
       await response.body.dump()
       if (response.statusCode >= 400) errors += 1
       latenciesMs.push(performance.now() - sent)
@@ -54,8 +54,8 @@ function nextWrite(): typeof write & { readonly body: string } {
   return { ...write, body: spec.form ?? formOf(randomValue(spec.valueBytes)) }
 }
 
-function mayStart(): boolean {
-  return spec.operationsMax === undefined ? performance.now() < end : started < spec.operationsMax
+function hasMoreRequests(): boolean {
+  return spec.operationsMax === undefined ? performance.now() < end : startedCount < spec.operationsMax
 }
 
 function pathOf(at: number): string {

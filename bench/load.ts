@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { isInstalled } from './contenders.ts'
-import type { LoadResult, LoadSpec, ReplayResult, ReplaySpec } from './load-spec.ts'
+import type { LoadRunResult, LoadSpec, ReplayLoadResult, ReplaySpec } from './load-spec.ts'
 import type { Workspace } from './workspace.ts'
 
 /** wrk accepts only whole seconds. */
@@ -22,7 +22,7 @@ export function generatorName(): string {
  *
  * @throws Error if the generator exits without a result.
  */
-export async function runLoad(workspace: Workspace, spec: LoadSpec): Promise<LoadResult> {
+export async function runLoad(workspace: Workspace, spec: LoadSpec): Promise<LoadRunResult> {
   const useWrk = spec.operationsMax === undefined && isInstalled('wrk')
   const [file, args] = useWrk ? ['wrk', wrkArguments(spec)] : [process.execPath, workerArguments(spec)]
   return runGenerator(workspace, file, args)
@@ -33,8 +33,8 @@ export function runReplay(
   workspace: Workspace,
   spec: ReplaySpec,
   groups: readonly (readonly string[])[],
-): Promise<ReplayResult> {
-  const folder = workspace.folder('requests')
+): Promise<ReplayLoadResult> {
+  const folder = workspace.createFolder('requests')
   const files = groups.map((requests, at) => {
     const file = join(folder, String(at))
     writeFileSync(file, requests.join('\0'))

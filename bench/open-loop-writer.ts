@@ -30,7 +30,7 @@ export class OpenLoopWriter {
   skipped = 0
   readonly #targets: readonly { readonly member: BenchMember; readonly pool: Pool }[]
   readonly #timer: NodeJS.Timeout
-  #started = 0
+  #startedCount = 0
   #inFlight = 0
 
   constructor(members: readonly BenchMember[], everyMs: number) {
@@ -38,7 +38,7 @@ export class OpenLoopWriter {
       member,
       pool: new Pool(member.clientUrl, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX }),
     }))
-    this.#timer = setInterval(() => this.#start(), everyMs)
+    this.#timer = setInterval(() => this.#startWrite(), everyMs)
   }
 
   /** Stops starting writes, waits for those in flight, and closes the connections. */
@@ -59,8 +59,8 @@ export class OpenLoopWriter {
     }
   }
 
-  #start(): void {
-    const target = this.#targets[this.#started++ % this.#targets.length]
+  #startWrite(): void {
+    const target = this.#targets[this.#startedCount++ % this.#targets.length]
     if (target === undefined) return
     if (this.#inFlight >= IN_FLIGHT_MAX) {
       this.skipped += 1
@@ -73,7 +73,12 @@ export class OpenLoopWriter {
       this.#inFlight -= 1
       this.writes.push({ member, beganMs, endedMs: performance.now(), outcome })
     }
-    put(`${member.clientUrl}/v2/keys/bench/${this.#started % KEYS}`, randomValue(VALUE_BYTES), undefined, pool).then(
+    put(
+      `${member.clientUrl}/v2/keys/bench/${this.#startedCount % KEYS}`,
+      randomValue(VALUE_BYTES),
+      undefined,
+      pool,
+    ).then(
       (status) => record(status < 300 ? 'written' : 'refused'),
       () => record('lost'),
     )

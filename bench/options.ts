@@ -2,46 +2,46 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isInstalled } from './contenders.ts'
-import type { Effort } from './row.ts'
+import type { Workload } from './row.ts'
 
 /** The options of one benchmark run. */
 export interface BenchOptions {
-  /** The names of the contenders. Goals are checked for the first one. */
+  /** The names of the servers to compare: `muster`, `etcd` or the path of a checkout. Goals are checked for the first one. */
   readonly contenders: readonly string[]
   readonly rounds: number
-  readonly effort: Effort
+  readonly workload: Workload
   readonly selectedRows: ReadonlySet<string>
   /** Whether the run only checks that every row works. */
-  readonly quick: boolean
+  readonly isQuick: boolean
   readonly jsonFile: string | undefined
 }
 
-export const FLEET_GOAL = 100_000
+export const FLEET_INSTANCES_GOAL = 100_000
 /**
- * Instances per core. The agents run on the same machine as the members. With many more instances, they starve each other of CPU and the
- * benchmark produces no result.
+ * The size of the fleet benchmark, in service instances per core. The agents run on the same machine as the members. With many more
+ * instances, they starve each other of CPU and the benchmark produces no result.
  */
-const FLEET_PER_CORE = 15_000
+const FLEET_INSTANCES_PER_CORE = 15_000
 
 /** The durations and sizes of a full run. */
-export const FULL_EFFORT: Effort = {
+export const FULL_WORKLOAD: Workload = {
   seconds: 5,
   warmUpSeconds: 3,
-  // V8 has compiled the write path by then, and the heap has its lasting size.
-  settleSeconds: 10,
+  // By then V8 has compiled the write path, and the heap has reached its steady size.
+  clusterWarmUpSeconds: 10,
   watchers: 1000,
   bulkKeys: 100_000,
   ttlKeys: 100,
-  fleetInstances: Math.min(FLEET_GOAL, FLEET_PER_CORE * availableParallelism()),
+  fleetInstances: Math.min(FLEET_INSTANCES_GOAL, FLEET_INSTANCES_PER_CORE * availableParallelism()),
   fleetSeconds: 600,
   failovers: 2,
 }
 
 /** The durations and sizes for `--quick`, which only checks that every benchmark works. */
-const QUICK_EFFORT: Effort = {
+const QUICK_WORKLOAD: Workload = {
   seconds: 1,
   warmUpSeconds: 1,
-  settleSeconds: 1,
+  clusterWarmUpSeconds: 1,
   watchers: 100,
   bulkKeys: 2000,
   ttlKeys: 20,
@@ -87,7 +87,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
       only: { type: 'string' },
       against: { type: 'string' },
       subject: { type: 'string', default: 'muster' },
-      quick: { type: 'boolean', default: false },
+      isQuick: { type: 'boolean', default: false },
       json: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
       list: { type: 'boolean', default: false },
@@ -95,8 +95,8 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
   })
   if (values.help) return 'help'
   if (values.list) return 'list'
-  const { quick } = values
-  const defaults = quick ? QUICK_EFFORT : FULL_EFFORT
+  const { isQuick } = values
+  const defaults = isQuick ? QUICK_WORKLOAD : FULL_WORKLOAD
   const seconds = parsePositiveInteger('--seconds', values.seconds ?? String(defaults.seconds), SECONDS_MAX)
   const fleetSeconds = parsePositiveInteger(
     '--fleet-seconds',
@@ -108,8 +108,8 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
   const against = values.against ?? (isInstalled('etcd') ? 'etcd' : 'none')
   return {
     contenders: against === 'none' ? [values.subject] : [values.subject, against],
-    rounds: parsePositiveInteger('--rounds', values.rounds ?? (quick ? '1' : '3'), ROUNDS_MAX),
-    effort: {
+    rounds: parsePositiveInteger('--rounds', values.rounds ?? (isQuick ? '1' : '3'), ROUNDS_MAX),
+    workload: {
       ...defaults,
       seconds,
       fleetInstances,
@@ -117,7 +117,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
       warmUpSeconds: Math.min(defaults.warmUpSeconds, seconds),
     },
     selectedRows: selectRows(values.only, rowNames),
-    quick,
+    isQuick,
     jsonFile: values.json,
   }
 }

@@ -9,13 +9,13 @@ import { writeFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { BenchCluster } from './cluster.ts'
-import { type Contender, ROOT, resolveContender } from './contenders.ts'
+import { CHECKOUT_ROOT, type Contender, resolveContender } from './contenders.ts'
 import { startDeployment } from './discovery/deployments.ts'
 import { INSPECTOR_ARGS, Inspector } from './inspector.ts'
 import { JOBS } from './jobs.ts'
-import { FULL_EFFORT } from './options.ts'
+import { FULL_WORKLOAD } from './options.ts'
 import { type CpuProfile, renderProfile } from './profile-table.ts'
-import type { BenchSample, DeploymentJob, Effort, Job } from './row.ts'
+import type { BenchSample, DeploymentJob, Job, Workload } from './row.ts'
 import { Workspace } from './workspace.ts'
 
 const SAMPLE_MICROS = 200
@@ -41,18 +41,19 @@ if (job === undefined || (values.on !== 'leader' && values.on !== 'follower')) {
 }
 
 const workspace = new Workspace()
-const subject = resolveContender(values.subject)
-const inspected: Contender = { ...subject, command: (options) => subject.command(options, INSPECTOR_ARGS) }
-const deployment = 'site' in job ? await startDeployment(job.site, inspected, workspace) : undefined
-const cluster = deployment?.cluster ?? (await BenchCluster.start(inspected, workspace))
+const contender = resolveContender(values.subject)
+const inspectedContender: Contender = { ...contender, command: (options) => contender.command(options, INSPECTOR_ARGS) }
+const deployment =
+  'deploymentKind' in job ? await startDeployment(job.deploymentKind, inspectedContender, workspace) : undefined
+const cluster = deployment?.cluster ?? (await BenchCluster.start(inspectedContender, workspace))
 // The benchmarks that use a follower use the first one.
 const member = values.on === 'leader' ? await cluster.leader() : (await cluster.followers())[0]
 if (member === undefined) throw new Error('the cluster has no follower')
-const effort: Effort = { ...FULL_EFFORT, seconds: Number(values.seconds) }
+const workload: Workload = { ...FULL_WORKLOAD, seconds: Number(values.seconds) }
 const inspector = await Inspector.attach(member)
 await inspector.call('Profiler.enable')
 await inspector.call('Profiler.setSamplingInterval', { interval: SAMPLE_MICROS })
-const samples = await ('site' in job ? runDeploymentJob(job) : run(job))
+const samples = await ('deploymentKind' in job ? runDeploymentJob(job) : runJob(job))
 const { profile } = (await inspector.call('Profiler.stop')) as { readonly profile: CpuProfile }
 inspector.close()
 await cluster.stop()
@@ -61,7 +62,7 @@ for (const { row, values: numbers, errors } of samples) {
   const text = Object.entries(numbers).map(([id, value]) => `${id} ${value.toFixed(2)}`)
   process.stdout.write(`${row}: ${[...text, ...errors].join(', ')} (with the profiler on)\n`)
 }
-process.stdout.write(`\n${renderProfile(profile, ROOT, Number(values.top))}\n`)
+process.stdout.write(`\n${renderProfile(profile, CHECKOUT_ROOT, Number(values.top))}\n`)
 if (values.out !== undefined) writeFileSync(values.out, JSON.stringify(profile))
 process.exit(0)
 
@@ -69,15 +70,22 @@ async function startProfiler(): Promise<void> {
   await inspector.call('Profiler.start')
 }
 
-async function run(one: Job): Promise<readonly BenchSample[]> {
+async function runJob(one: Job): Promise<readonly BenchSample[]> {
   const runFor = (seconds: number) =>
-    one.run({ cluster, workspace, effort: { ...effort, seconds, warmUpSeconds: 1 }, selectedRows: new Set([rowName]) })
+    one.run({
+      cluster,
+      workspace,
+      workload: { ...workload, seconds, warmUpSeconds: 1 },
+      selectedRows: new Set([rowName]),
+    })
   await runFor(2)
   await startProfiler()
-  return runFor(effort.seconds)
+  return runFor(workload.seconds)
 }
 
 async function runDeploymentJob({ measure }: DeploymentJob): Promise<readonly BenchSample[]> {
-  if (deployment === undefined) throw new Error(`${subject.label} cannot run this row`)
-  return [{ row: rowName, values: await measure({ deployment, workspace, effort, onWarm: startProfiler }), errors: [] }]
+  if (deployment === undefined) throw new Error(`${contender.label} cannot run this row`)
+  return [
+    { row: rowName, values: await measure({ deployment, workspace, workload, onWarmedUp: startProfiler }), errors: [] },
+  ]
 }

@@ -7,19 +7,19 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startServer } from '../src/entry/server.ts'
-import { ROOT } from './contenders.ts'
+import { CHECKOUT_ROOT } from './contenders.ts'
 import { percentile } from './statistics.ts'
 import { Workspace } from './workspace.ts'
 
 const CHANGES = 9
-/** Longer than the agent's longest wait, so that each change is rendered separately. */
+/** Longer than the maximum debounce time of `muster render`, so that each change is rendered separately. */
 const PAUSE_MS = 1_100
 const CHANGE_MS_MAX = 15_000
 
 await using server = await startServer()
 await using client = server.client()
 const workspace = new Workspace()
-const folder = workspace.folder('confd')
+const folder = workspace.createFolder('confd')
 const out = join(folder, 'out')
 
 /** Milliseconds from before the write until the file has the value. */
@@ -38,7 +38,7 @@ try {
   mkdirSync(join(folder, 'templates'))
   writeFileSync(join(folder, 'templates/a.tmpl'), '{{getv "/n"}}')
   writeFileSync(join(folder, 'conf.d/a.toml'), `[template]\nsrc = "a.tmpl"\ndest = "${out}"\nkeys = ["/"]\n`)
-  const args = [join(ROOT, 'bin/muster.ts'), 'render', '--confdir', folder, '--endpoints', server.url]
+  const args = [join(CHECKOUT_ROOT, 'bin/muster.ts'), 'render', '--confdir', folder, '--endpoints', server.url]
   workspace.spawn(process.execPath, args, { output: 'drop', errorFile: join(folder, 'errors') })
   await timeChange('first')
   const delaysMs: number[] = []

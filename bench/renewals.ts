@@ -11,7 +11,7 @@ import { connect } from 'node:http2'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from 'undici'
-import { keysOf, type PlacedKey } from '../src/catalog/layouts/keys.ts'
+import { type RegistrationKey, registrationKeysOf } from '../src/catalog/layouts/keys.ts'
 import { makeInstance } from '../src/catalog/record.ts'
 import { BenchCluster } from './cluster.ts'
 import { type RunningServers, startConsul } from './consul.ts'
@@ -21,9 +21,9 @@ import { FORM_HEADERS } from './requests.ts'
 import { Workspace } from './workspace.ts'
 
 const AGENTS = 1000
-const PER_AGENT = 10
+const INSTANCES_PER_AGENT = 10
 /** The interval between the renewals of consecutive agents. */
-const STEP_MS = 10
+const AGENT_STAGGER_MS = 10
 const WARM_UP_MS = 10_000
 /** Longer than it takes to register all instances. The TTL does not affect the cost of a renewal. */
 const TTL_S = 600
@@ -33,14 +33,14 @@ const workspace = new Workspace()
 /** Registers the instances of one agent. @returns A function that renews all of them. */
 type Register = (url: string, ids: readonly number[]) => Promise<() => Promise<void>>
 
-function keysAndValues(at: number): readonly PlacedKey[] {
+function keysAndValues(at: number): readonly RegistrationKey[] {
   const instance = makeInstance({ name: `s${at % 100}`, id: `i${at}`, host: '10.0.0.1', port: at + 1, ttl: TTL_S })
-  return keysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: instance.port })
+  return registrationKeysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: instance.port })
 }
 
-/** @param renewAll Whether to use muster's batch renewal request. Otherwise each key is refreshed separately. */
+/** @param usesBatchRenewal Whether to use muster's batch renewal request. Otherwise each key is refreshed separately. */
 const registerWithKeys =
-  (renewAll: boolean): Register =>
+  (usesBatchRenewal: boolean): Register =>
   async (url, ids) => {
     const send = senderTo(url)
     const written = ids.flatMap(keysAndValues)
@@ -48,7 +48,7 @@ const registerWithKeys =
       await send('PUT', `/v2/keys${path}`, `ttl=${TTL_S}&value=${encodeURIComponent(value)}`)
     const keys = written.map(({ path }) => path)
     return async () => {
-      if (renewAll) return send('POST', '/muster/v1/renew', JSON.stringify({ keys, ttl: TTL_S }))
+      if (usesBatchRenewal) return send('POST', '/muster/v1/renew', JSON.stringify({ keys, ttl: TTL_S }))
       for (const key of keys) await send('PUT', `/v2/keys${key}`, `refresh=true&prevExist=true&ttl=${TTL_S}`)
     }
   }
@@ -105,19 +105,19 @@ for (const [title, [start, register, agents = AGENTS]] of Object.entries(SYSTEMS
   if (!title.startsWith(process.argv[3] ?? '')) continue
   const servers = await start()
   const renewers: (() => Promise<void>)[] = []
-  const numbers = Array.from({ length: agents }, (_, at) => at).values()
+  const agentNumbers = Array.from({ length: agents }, (_, at) => at).values()
   const registering = Array.from({ length: 30 }, async () => {
-    for (const agent of numbers) {
-      const ids = Array.from({ length: PER_AGENT }, (_, at) => agent * PER_AGENT + at)
+    for (const agent of agentNumbers) {
+      const ids = Array.from({ length: INSTANCES_PER_AGENT }, (_, at) => agent * INSTANCES_PER_AGENT + at)
       renewers.push(await register(servers.urls[agent % servers.urls.length] as string, ids))
     }
   })
   await Promise.all(registering)
-  await renewFor(renewers, WARM_UP_MS / (agents * STEP_MS))
-  const rounds = Math.ceil((seconds * 1000) / (agents * STEP_MS))
+  await renewFor(renewers, WARM_UP_MS / (agents * AGENT_STAGGER_MS))
+  const rounds = Math.ceil((seconds * 1000) / (agents * AGENT_STAGGER_MS))
   const before = cpuMicros(servers.pids)
   await renewFor(renewers, rounds)
-  const micros = (cpuMicros(servers.pids) - before) / (rounds * agents * PER_AGENT)
+  const micros = (cpuMicros(servers.pids) - before) / (rounds * agents * INSTANCES_PER_AGENT)
   process.stdout.write(`${title}: ${micros.toFixed(0)} us of CPU\n`)
   await servers.stop()
 }
@@ -127,7 +127,7 @@ async function renewFor(renewers: readonly (() => Promise<void>)[], rounds: numb
   const fromMs = performance.now()
   const running = renewers.map(async (renew, at) => {
     for (let round = 0; round < rounds; round += 1) {
-      await sleep(Math.max(0, fromMs + (round * renewers.length + at) * STEP_MS - performance.now()))
+      await sleep(Math.max(0, fromMs + (round * renewers.length + at) * AGENT_STAGGER_MS - performance.now()))
       await renew()
     }
   })

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RawConnection } from './clients/connection.ts'
-import type { ReplayResult, ReplaySpec } from './load-spec.ts'
+import type { ReplayLoadResult, ReplaySpec } from './load-spec.ts'
 import { latenciesOf } from './statistics.ts'
 
 const [specText = '', ...files] = process.argv.slice(2)
@@ -18,7 +18,7 @@ await Promise.all(
   groups.flatMap((group) => Array.from({ length: connectionsPerGroup }, () => loop(group).catch(() => errors++))),
 )
 const seconds = (performance.now() - begin) / 1000
-const result: ReplayResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors, bytes }
+const result: ReplayLoadResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors, bytes }
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(group: (typeof groups)[number]): Promise<void> {

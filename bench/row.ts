@@ -1,5 +1,6 @@
 /**
- * Types shared by the benchmarks, the runner and the results table. Each benchmark is a row of the table, with metrics and goals.
+ * Types shared by the benchmarks, the runner and the results table. Each benchmark is a row of the table, with metrics and goals. A
+ * contender is one of the servers being compared, such as muster or etcd.
  */
 import type { BenchLogin } from './clients/requests.ts'
 import type { BenchCluster } from './cluster.ts'
@@ -13,7 +14,7 @@ export interface Goal {
 }
 
 /** One metric of a benchmark. */
-export interface Metric {
+export interface BenchMetric {
   /** The metric's key in samples and in the JSON file. It ends with the unit. */
   readonly id: string
   readonly label: string
@@ -26,7 +27,7 @@ export interface BenchRow {
   /** The name used with `--only`. */
   readonly name: string
   readonly title: string
-  readonly metrics: readonly Metric[]
+  readonly metrics: readonly BenchMetric[]
 }
 
 /** Measured values, keyed by metric id. */
@@ -43,18 +44,18 @@ export interface BenchSample {
 }
 
 /** The durations and sizes that the benchmarks use. */
-export interface Effort {
+export interface Workload {
   /** The duration of the load in one measurement. */
   readonly seconds: number
   /** The duration of the unmeasured load before each measurement. */
   readonly warmUpSeconds: number
   /** How long a new cluster receives writes before its first benchmark. */
-  readonly settleSeconds: number
+  readonly clusterWarmUpSeconds: number
   readonly watchers: number
   readonly bulkKeys: number
   readonly ttlKeys: number
   readonly fleetInstances: number
-  /** How long the fleet runs after all its instances are registered. */
+  /** How long the fleet of simulated agents runs after all its service instances are registered. */
   readonly fleetSeconds: number
   /** How many times the leader is stopped in one round. */
   readonly failovers: number
@@ -64,7 +65,7 @@ export interface Effort {
 export interface JobContext {
   readonly cluster: BenchCluster
   readonly workspace: Workspace
-  readonly effort: Effort
+  readonly workload: Workload
   /** The names of the rows to measure. These may include only some of a job's rows. */
   readonly selectedRows: ReadonlySet<string>
 }
@@ -95,20 +96,20 @@ export interface Deployment {
   /** Missing for Consul. */
   readonly cluster?: BenchCluster
   readonly pids: readonly number[]
-  isLeading(): Promise<boolean>
+  hasSameLeader(): Promise<boolean>
   stop(): Promise<void>
 }
 
-export interface DeploymentContext extends Pick<JobContext, 'workspace' | 'effort'> {
+export interface DeploymentContext extends Pick<JobContext, 'workspace' | 'workload'> {
   readonly deployment: Deployment
   /** Awaited between the warm-up and the measurement. The profiler starts here. */
-  readonly onWarm?: () => Promise<void>
+  readonly onWarmedUp?: () => Promise<void>
 }
 
-/** A benchmark that needs servers with registered services. Consecutive jobs with the same kind of deployment (`site`) share the servers. */
+/** A benchmark that needs servers with registered services. Consecutive jobs with the same `deploymentKind` share the servers. */
 export interface DeploymentJob {
   readonly rows: readonly [BenchRow]
-  readonly site: DeploymentKind
+  readonly deploymentKind: DeploymentKind
   /** @throws Error if a response is incorrect. */
   measure(context: DeploymentContext): Promise<MetricValues>
 }

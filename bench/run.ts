@@ -9,8 +9,8 @@ import { resolveContender } from './contenders.ts'
 import { JOBS, ROWS } from './jobs.ts'
 import { describeMachine } from './machine.ts'
 import { type BenchOptions, HELP, parseOptions } from './options.ts'
-import { formatEffort, Runner } from './runner.ts'
-import { linesOf, renderTable, type TableLine } from './table.ts'
+import { formatWorkload, Runner } from './runner.ts'
+import { renderTable, type TableLine, tableLinesOf } from './table.ts'
 import { Workspace } from './workspace.ts'
 
 const options = parseCommandLine()
@@ -21,10 +21,10 @@ const runner = new Runner(workspace, contenders, options, (line) => process.stde
 await runner.run(JOBS)
 
 const rows = ROWS.filter((row) => options.selectedRows.has(row.name))
-const lines = rows.flatMap((row) => linesOf(row, runner.samplesOf(row.name)))
-/** A contender that is compared with itself needs a second name. */
+const lines = rows.flatMap((row) => tableLinesOf(row, runner.samplesOf(row.name)))
+/** If a server is compared with itself, the second column needs a different label. */
 const labels = contenders.map(({ label }, at) => (contenders[0]?.label === label && at > 0 ? `${label} again` : label))
-const metadata = { ...machine, effort: formatEffort(options) }
+const metadata = { ...machine, effort: formatWorkload(options) }
 for (const [name, text] of Object.entries(metadata)) process.stdout.write(`${name}: ${text}\n`)
 process.stdout.write(`\n${renderTable(labels, lines)}\n`)
 if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(buildReport(), null, 2)}\n`)
@@ -55,10 +55,10 @@ function findProblems(): readonly string[] {
     })
   })
   const isSkipped = (row: string, at: number): boolean => runner.samplesOf(row)[at]?.[0]?.isSkipped === true
-  const empty = lines.filter(({ row, values }: TableLine) =>
+  const linesWithoutValue = lines.filter(({ row, values }: TableLine) =>
     values.some((value, at) => !Number.isFinite(value) && !isSkipped(row, at)),
   )
-  return [...sampleErrors, ...empty.map((line) => `${line.row}: no number for "${line.metric.label}"`)]
+  return [...sampleErrors, ...linesWithoutValue.map((line) => `${line.row}: no number for "${line.metric.label}"`)]
 }
 
 function buildReport(): object {

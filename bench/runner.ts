@@ -1,6 +1,7 @@
 /**
- * Runs the benchmark jobs in rounds and collects their samples. In each round, every job runs for one contender and then for the other, and
- * the contender that goes first alternates. The runner also manages the clusters that jobs share.
+ * Runs the benchmark jobs in rounds and collects their samples. In each round, every job runs for one contender (a server being compared,
+ * such as muster or etcd) and then for the other, and the contender that goes first alternates. The runner also manages the clusters that
+ * jobs share.
  */
 import { BenchCluster } from './cluster.ts'
 import type { Contender } from './contenders.ts'
@@ -18,7 +19,7 @@ export class Runner {
   readonly #options: BenchOptions
   readonly #log: (line: string) => void
   /** The clusters that jobs share within a round, keyed by contender index. */
-  readonly #shared = new Map<number, BenchCluster>()
+  readonly #sharedClusters = new Map<number, BenchCluster>()
   /** The deployments of the kind currently in use, keyed by contender index. */
   readonly #deployments = new Map<number, Deployment>()
   /** Samples indexed by contender, then by round. */
@@ -45,9 +46,9 @@ export class Runner {
         const order = this.#contenders.map((_, at) => at)
         if (round % 2 === 1) order.reverse()
         for (const at of order)
-          await ('site' in job ? this.#runDeploymentJob(job, at, round) : this.#runJob(job, at, round))
-        const isLastShared = selectedJobs.findLast((one) => sharingKeyOf(one) === sharingKeyOf(job)) === job
-        if (isLastShared && sharingKeyOf(job) !== undefined) await this.#stopShared()
+          await ('deploymentKind' in job ? this.#runDeploymentJob(job, at, round) : this.#runJob(job, at, round))
+        const isLastToShare = selectedJobs.findLast((one) => sharingKeyOf(one) === sharingKeyOf(job)) === job
+        if (isLastToShare && sharingKeyOf(job) !== undefined) await this.#stopSharedServers()
       }
     }
   }
@@ -58,13 +59,13 @@ export class Runner {
   }
 
   async #runJob(job: Job, at: number, round: number): Promise<void> {
-    const { label } = this.#contender(at)
+    const { label } = this.#contenderAt(at)
     if (job.isThisCheckoutOnly === true && label !== 'muster') return this.#skip(job, at, round)
     try {
-      const cluster = job.needsOwnCluster ? await this.#start(at) : await this.#sharedCluster(at)
-      const { effort, selectedRows } = this.#options
+      const cluster = job.needsOwnCluster ? await this.#startCluster(at) : await this.#sharedCluster(at)
+      const { workload, selectedRows } = this.#options
       try {
-        const samples = await job.run({ cluster, workspace: this.#workspace, effort, selectedRows })
+        const samples = await job.run({ cluster, workspace: this.#workspace, workload, selectedRows })
         for (const sample of samples) this.#record(at, round, sample)
       } finally {
         if (job.needsOwnCluster) await cluster.stop()
@@ -72,8 +73,8 @@ export class Runner {
     } catch (error) {
       const text = error instanceof Error ? error.message : String(error)
       for (const row of job.rows) this.#record(at, round, { row: row.name, values: {}, errors: [`${label}: ${text}`] })
-      await this.#shared.get(at)?.stop()
-      this.#shared.delete(at)
+      await this.#sharedClusters.get(at)?.stop()
+      this.#sharedClusters.delete(at)
     }
   }
 
@@ -81,11 +82,11 @@ export class Runner {
     const [{ name: row }] = job.rows
     try {
       const deployment =
-        this.#deployments.get(at) ?? (await startDeployment(job.site, this.#contender(at), this.#workspace))
+        this.#deployments.get(at) ?? (await startDeployment(job.deploymentKind, this.#contenderAt(at), this.#workspace))
       if (deployment === undefined) return this.#skip(job, at, round)
       this.#deployments.set(at, deployment)
-      const values = await job.measure({ deployment, workspace: this.#workspace, effort: this.#options.effort })
-      if (!(await deployment.isLeading())) throw new Error('the leader changed under load')
+      const values = await job.measure({ deployment, workspace: this.#workspace, workload: this.#options.workload })
+      if (!(await deployment.hasSameLeader())) throw new Error('the leader changed under load')
       this.#record(at, round, { row, values, errors: [] })
     } catch (error) {
       this.#record(at, round, { row, values: {}, errors: [error instanceof Error ? error.message : String(error)] })
@@ -103,30 +104,32 @@ export class Runner {
     this.#samples[at]?.[round]?.push(sample)
     const numbers = Object.entries(sample.values).map(([id, value]) => `${id} ${value.toFixed(value < 100 ? 2 : 0)}`)
     const errors = sample.errors.map((error) => ` ERROR ${error}`).join('')
-    const { label } = this.#deployments.get(at) ?? this.#contender(at)
+    const { label } = this.#deployments.get(at) ?? this.#contenderAt(at)
     this.#log(`round ${round + 1} ${sample.row} ${label}: ${numbers.join(', ')}${errors}`)
   }
 
   async #sharedCluster(at: number): Promise<BenchCluster> {
-    const running = this.#shared.get(at)
+    const running = this.#sharedClusters.get(at)
     if (running !== undefined) return running
-    const cluster = await this.#start(at)
-    this.#shared.set(at, cluster)
-    await warmUpCluster(cluster, this.#workspace, this.#options.effort.settleSeconds)
+    const cluster = await this.#startCluster(at)
+    this.#sharedClusters.set(at, cluster)
+    await warmUpCluster(cluster, this.#workspace, this.#options.workload.clusterWarmUpSeconds)
     return cluster
   }
 
-  async #stopShared(): Promise<void> {
-    await Promise.all([...this.#shared.values(), ...this.#deployments.values()].map((servers) => servers.stop()))
+  async #stopSharedServers(): Promise<void> {
+    await Promise.all(
+      [...this.#sharedClusters.values(), ...this.#deployments.values()].map((servers) => servers.stop()),
+    )
     this.#deployments.clear()
-    this.#shared.clear()
+    this.#sharedClusters.clear()
   }
 
-  #start(at: number): Promise<BenchCluster> {
-    return BenchCluster.start(this.#contender(at), this.#workspace)
+  #startCluster(at: number): Promise<BenchCluster> {
+    return BenchCluster.start(this.#contenderAt(at), this.#workspace)
   }
 
-  #contender(at: number): Contender {
+  #contenderAt(at: number): Contender {
     const found = this.#contenders[at]
     if (found === undefined) throw new Error(`there is no contender ${at}`)
     return found
@@ -134,14 +137,14 @@ export class Runner {
 }
 
 /** Returns a key that is equal for all jobs that share their servers. */
-function sharingKeyOf(job: Job | DeploymentJob): DeploymentJob['site'] | 'cluster' | undefined {
-  if ('site' in job) return job.site
+function sharingKeyOf(job: Job | DeploymentJob): DeploymentJob['deploymentKind'] | 'cluster' | undefined {
+  if ('deploymentKind' in job) return job.deploymentKind
   return job.needsOwnCluster ? undefined : 'cluster'
 }
 
 /** Describes the rounds, durations and sizes of the run, for the header of the report. */
-export function formatEffort({ effort, rounds }: BenchOptions): string {
-  const { seconds, warmUpSeconds, bulkKeys, watchers } = effort
-  const times = `${seconds} s each after ${warmUpSeconds} s of warm-up; shared clusters first settle for ${effort.settleSeconds} s`
+export function formatWorkload({ workload, rounds }: BenchOptions): string {
+  const { seconds, warmUpSeconds, bulkKeys, watchers } = workload
+  const times = `${seconds} s each after ${warmUpSeconds} s of warm-up; shared clusters first settle for ${workload.clusterWarmUpSeconds} s`
   return `${rounds} rounds, ${times}; ${bulkKeys} keys, ${watchers} watchers`
 }

@@ -14,7 +14,7 @@ import { resolveContender } from './contenders.ts'
 import { INSPECTOR_ARGS, Inspector } from './inspector.ts'
 import { runLoad } from './load.ts'
 import type { LoadSpec } from './load-spec.ts'
-import { FULL_EFFORT } from './options.ts'
+import { FULL_WORKLOAD } from './options.ts'
 import { getSize, getText } from './requests.ts'
 import { watchJob } from './rows/watch.ts'
 import { Workspace } from './workspace.ts'
@@ -36,7 +36,7 @@ const cluster = await BenchCluster.start(resolveContender(values.subject), works
 const leader = await cluster.leader()
 const [laggingFollower] = await cluster.followers()
 if (laggingFollower === undefined) throw new Error('the cluster has no follower')
-const writes: LoadSpec = {
+const writeLoad: LoadSpec = {
   ...{ url: leader.clientUrl, method: 'PUT', connections: 64, seconds, keys: 1000, layout: 'flat', valueBytes: 256 },
   query: '',
 }
@@ -59,18 +59,25 @@ await evaluate(`
     globalThis.benchTimer = setInterval(benchLook, 1)
   }`)
 
-await runLoad(workspace, writes)
+await runLoad(workspace, writeLoad)
 await runPhase('writes, with a thousand keys', () => sleep(50))
 await runWatchPhase()
 const keys = Number(values.keys)
-await runLoad(workspace, { ...writes, connections: 256, keys, layout: 'nested', valueBytes: 100, operationsMax: keys })
+await runLoad(workspace, {
+  ...writeLoad,
+  connections: 256,
+  keys,
+  layout: 'nested',
+  valueBytes: 100,
+  operationsMax: keys,
+})
 await runPhase('writes', () => sleep(50))
 await runPhase('writes, and a list of everything', async () => {
   await getSize(`${leader.clientUrl}/v2/keys/bulk?recursive=true`)
 })
 await cluster.terminate(laggingFollower, 'SIGKILL')
 // Write more entries than the log retains for a lagging follower, so that it needs a snapshot.
-await runLoad(workspace, { ...writes, operationsMax: 150_000 })
+await runLoad(workspace, { ...writeLoad, operationsMax: 150_000 })
 cluster.restart(laggingFollower)
 let hasCaughtUp = false
 const followerUrl = `${laggingFollower.clientUrl}/v2/keys/bulk/0/0`
@@ -87,7 +94,7 @@ process.exit(0)
 async function runPhase(name: string, sideTask: () => Promise<unknown>): Promise<void> {
   await evaluate('benchBegin()')
   let isDone = false
-  const load = runLoad(workspace, writes).finally(() => {
+  const load = runLoad(workspace, writeLoad).finally(() => {
     isDone = true
   })
   while (!isDone) await Promise.race([load, sideTask().then(() => sleep(1))])
@@ -97,12 +104,12 @@ async function runPhase(name: string, sideTask: () => Promise<unknown>): Promise
 }
 
 async function runWatchPhase(): Promise<void> {
-  const effort = { ...FULL_EFFORT, warmUpSeconds: 0, seconds: seconds + WATCH_MARGIN_SECONDS * 2 }
-  const job = watchJob.run({ cluster, workspace, effort, selectedRows: new Set(['watch']) })
+  const workload = { ...FULL_WORKLOAD, warmUpSeconds: 0, seconds: seconds + WATCH_MARGIN_SECONDS * 2 }
+  const job = watchJob.run({ cluster, workspace, workload, selectedRows: new Set(['watch']) })
   await sleep(WATCH_MARGIN_SECONDS * 1000)
   await evaluate('benchBegin()')
   await sleep(seconds * 1000)
-  await report(`${effort.watchers} watchers`, 'one writer')
+  await report(`${workload.watchers} watchers`, 'one writer')
   await job
 }
 

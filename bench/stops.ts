@@ -9,7 +9,7 @@ import process from 'node:process'
 import { discoverNow } from '../src/catalog/discover.ts'
 import { startServer } from '../src/entry/server.ts'
 import { eventually } from '../tests/support/eventually.ts'
-import { ROOT } from './contenders.ts'
+import { CHECKOUT_ROOT } from './contenders.ts'
 import { median } from './statistics.ts'
 import { Workspace } from './workspace.ts'
 
@@ -18,7 +18,7 @@ const ROUNDS = 5
 await using server = await startServer()
 await using client = server.client()
 const workspace = new Workspace()
-const folder = workspace.folder('agent')
+const folder = workspace.createFolder('agent')
 
 async function countRegistered(): Promise<number> {
   return (await discoverNow(client, 'web')).instances.length
@@ -28,7 +28,7 @@ async function measureStopMs(count: number): Promise<number> {
   const file = join(folder, 'services.json')
   const services = Array.from({ length: count }, (_, at) => ({ name: 'web', host: '10.0.0.5', port: 10_000 + at }))
   writeFileSync(file, JSON.stringify({ services }))
-  const args = [join(ROOT, 'dist/bin/muster.js'), 'register', '--file', file, '--endpoints', server.url]
+  const args = [join(CHECKOUT_ROOT, 'dist/bin/muster.js'), 'register', '--file', file, '--endpoints', server.url]
   const agent = workspace.spawn(process.execPath, args, { output: 'drop', errorFile: join(folder, 'errors') })
   await eventually('all instances', async () => (await countRegistered()) === count)
   const beganMs = performance.now()

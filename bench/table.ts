@@ -1,10 +1,10 @@
 /**
- * Renders the results table: one line per metric, with the contenders side by side, their ratio and the goal.
+ * Renders the results table: one line per metric, with the contenders (the servers being compared) side by side, their ratio and the goal.
  *
  * Values are medians over the rounds. The ratio is the median of the per-round ratios, because only measurements from the same round are
  * comparable.
  */
-import { type BenchRow, type BenchSample, formatGoal, type Goal, type Metric } from './row.ts'
+import { type BenchMetric, type BenchRow, type BenchSample, formatGoal, type Goal } from './row.ts'
 import { median } from './statistics.ts'
 
 /** Samples of one contender, in the order of the rounds. A round without a sample is undefined. */
@@ -14,7 +14,7 @@ export type RoundSamples = readonly (BenchSample | undefined)[]
 export interface TableLine {
   readonly row: string
   readonly title: string
-  readonly metric: Metric
+  readonly metric: BenchMetric
   /** The medians, in the order of the contenders. NaN if a contender has no value. */
   readonly values: readonly number[]
   /** The first contender's value divided by the second's. NaN if there is only one contender, or no usable divisor. */
@@ -24,7 +24,7 @@ export interface TableLine {
 }
 
 /** Builds the table lines of one benchmark. `samples` has one element per contender. */
-export function linesOf(row: BenchRow, samples: readonly RoundSamples[]): readonly TableLine[] {
+export function tableLinesOf(row: BenchRow, samples: readonly RoundSamples[]): readonly TableLine[] {
   return row.metrics.map((metric) => {
     const numbers = samples.map((one) => one.map((sample) => sample?.values[metric.id] ?? Number.NaN))
     const values = numbers.map((one) => median(one.filter((value) => !Number.isNaN(value))))
@@ -69,8 +69,8 @@ export function renderTable(labels: readonly string[], lines: readonly TableLine
     })
     return `| ${padded.join(' | ')} |`
   }
-  const rule = widths.map((width, column) => '-'.repeat(width - 1) + (isNumber(column) ? ':' : '-'))
-  return [formatLine(header), `| ${rule.join(' | ')} |`, ...body.map(formatLine)].join('\n')
+  const separatorRow = widths.map((width, column) => '-'.repeat(width - 1) + (isNumber(column) ? ':' : '-'))
+  return [formatLine(header), `| ${separatorRow.join(' | ')} |`, ...body.map(formatLine)].join('\n')
 }
 
 function isGoalReached(goal: Goal | undefined, value: number | undefined, ratio: number): boolean | undefined {

@@ -42,7 +42,7 @@ export async function startWithTls(
 export async function createCertificates(
   workspace: Workspace,
 ): Promise<Record<'certFile' | 'keyFile' | 'caFile' | 'ca', string>> {
-  const folder = workspace.folder('tls')
+  const folder = workspace.createFolder('tls')
   const testCa = new TestAuthority()
   const caFile = join(folder, 'ca.pem')
   writeFileSync(caFile, testCa.cert)

@@ -13,9 +13,9 @@ import { FORM_HEADERS, formOf, randomValue } from './requests.ts'
 import type { WatchMessage, WatchSpec } from './watch-spec.ts'
 
 /** A byte that occurs only in the key, and therefore twice in each event: in node and in prevNode. */
-const MARK = '~'
-const MARKS_PER_EVENT = 2
-const KEY_PATH = `/v2/keys/bench/fan${MARK}out`
+const MARKER = '~'
+const MARKERS_PER_EVENT = 2
+const KEY_PATH = `/v2/keys/bench/fan${MARKER}out`
 /** The maximum number of writes whose events have not all arrived yet. */
 const WRITES_AHEAD_MAX = 16
 const OPEN_MS_MAX = 20_000
@@ -29,24 +29,24 @@ const { hostname, port } = new URL(spec.url)
 const client = new Client(spec.url, { pipelining: 1 })
 const errors: string[] = []
 const buffer = Buffer.allocUnsafe(256 * 1024)
-const mark = MARK.charCodeAt(0)
-let marks = 0
-let opened = 0
-let closing = false
+const markerByte = MARKER.charCodeAt(0)
+let markerCount = 0
+let openedCount = 0
+let isClosing = false
 /** Called whenever a watcher receives data. It wakes the writer, which pauses when it is too far ahead. */
-let wake: () => void = ignore
+let wakeWriter: () => void = ignore
 
 const startSignal = new Promise<void>((resolve) => process.once('message', () => resolve()))
 await write()
 const sockets = Array.from({ length: spec.watchers }, openWatcher)
-await waitUntil(() => opened === spec.watchers, OPEN_MS_MAX, 'watchers to open')
+await waitUntil(() => openedCount === spec.watchers, OPEN_MS_MAX, 'watchers to open')
 await writeFor(spec.warmUpSeconds)
 sendToParent({ kind: 'ready' })
 await startSignal
 const cpu = process.cpuUsage()
 const { events, writes, seconds } = await writeFor(spec.seconds)
 const { user, system } = process.cpuUsage(cpu)
-closing = true
+isClosing = true
 for (const socket of sockets) socket.destroy()
 await client.destroy()
 sendToParent({ kind: 'done', events, writes, seconds, cpuMicros: user + system, errors })
@@ -64,11 +64,11 @@ function openWatcher(): Socket {
       buffer,
       callback: (length) => {
         if (hasHeaders) {
-          marks += countMarks(length)
-          wake()
+          markerCount += countMarkers(length)
+          wakeWriter()
         } else {
           hasHeaders = true
-          opened += 1
+          openedCount += 1
           if (!buffer.toString('latin1', 0, length).startsWith('HTTP/1.1 200')) errors.push('a watcher was refused')
         }
         return true
@@ -78,41 +78,41 @@ function openWatcher(): Socket {
   socket.write(`GET ${KEY_PATH}?wait=true&stream=true HTTP/1.1\r\nHost: ${hostname}:${port}\r\n\r\n`)
   socket.on('error', () => undefined)
   socket.on('close', () => {
-    if (!closing) errors.push('a watcher was closed')
+    if (!isClosing) errors.push('a watcher was closed')
   })
   return socket
 }
 
-function countMarks(length: number): number {
+function countMarkers(length: number): number {
   const read = buffer.subarray(0, length)
   let found = 0
-  for (let at = read.indexOf(mark); at !== -1; at = read.indexOf(mark, at + 1)) found += 1
+  for (let at = read.indexOf(markerByte); at !== -1; at = read.indexOf(markerByte, at + 1)) found += 1
   return found
 }
 
 /** Writes for the given time, then waits for the events of all writes. */
 async function writeFor(forSeconds: number): Promise<{ events: number; writes: number; seconds: number }> {
   const begin = performance.now()
-  const marksBefore = marks
-  const marksPerWrite = spec.watchers * MARKS_PER_EVENT
-  const outstanding = () => completedWrites * marksPerWrite - (marks - marksBefore)
+  const markersBefore = markerCount
+  const markersPerWrite = spec.watchers * MARKERS_PER_EVENT
+  const outstanding = () => completedWrites * markersPerWrite - (markerCount - markersBefore)
   let completedWrites = 0
   while (performance.now() < begin + forSeconds * 1000 && errors.length === 0) {
     await write()
     completedWrites += 1
-    while (outstanding() > WRITES_AHEAD_MAX * marksPerWrite && errors.length === 0) await nextRead()
+    while (outstanding() > WRITES_AHEAD_MAX * markersPerWrite && errors.length === 0) await nextRead()
   }
   await waitUntil(() => outstanding() === 0, DRAIN_MS_MAX, 'events of all writes')
-  const events = (marks - marksBefore) / MARKS_PER_EVENT
+  const events = (markerCount - markersBefore) / MARKERS_PER_EVENT
   return { events, writes: completedWrites, seconds: (performance.now() - begin) / 1000 }
 }
 
 function nextRead(): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(resolve, 100)
-    wake = () => {
+    wakeWriter = () => {
       clearTimeout(timer)
-      wake = ignore
+      wakeWriter = ignore
       resolve()
     }
   })

@@ -17,14 +17,14 @@ export interface SpawnOptions {
   /** A file to which standard error is appended. Without it errors go to our own standard error. */
   readonly errorFile?: string
   /** Adds an IPC channel, for workers written in TypeScript. */
-  readonly channel?: boolean
+  readonly hasIpc?: boolean
 }
 
 /** The processes and folders of one run of the benchmark. */
 export class Workspace {
   readonly #root = mkdtempSync(join(tmpdir(), 'muster-bench-'))
   readonly #children = new Set<ChildProcess>()
-  #folders = 0
+  #folderCount = 0
 
   constructor() {
     process.on('exit', () => this.close())
@@ -37,9 +37,9 @@ export class Workspace {
     }
   }
 
-  /** A new, empty folder that is removed at the end of the run. */
-  folder(name: string): string {
-    return mkdtempSync(join(this.#root, `${++this.#folders}-${name}-`))
+  /** Creates an empty folder that is removed at the end of the run. */
+  createFolder(name: string): string {
+    return mkdtempSync(join(this.#root, `${++this.#folderCount}-${name}-`))
   }
 
   /** Starts a process in its own process group, so that a Ctrl-C at the terminal reaches only the benchmark. */
@@ -49,7 +49,7 @@ export class Workspace {
     const child = spawn(file, args, {
       detached: true,
       env: cleanEnvironment(),
-      stdio: options.channel ? ['ignore', output, errors ?? 'inherit', 'ipc'] : ['ignore', output, errors ?? 'inherit'],
+      stdio: options.hasIpc ? ['ignore', output, errors ?? 'inherit', 'ipc'] : ['ignore', output, errors ?? 'inherit'],
     })
     if (errors !== undefined) closeSync(errors)
     this.#children.add(child)
@@ -81,7 +81,7 @@ export function waitForExit(child: ChildProcess): Promise<void> {
   return new Promise((resolve) => child.once('exit', () => resolve()))
 }
 
-/** Removes the calling shell's settings from the environment, so that both contenders run with their defaults. */
+/** Removes the calling shell's settings from the environment, so that both muster and etcd run with their defaults. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(ETCD_|MUSTER_|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$)/.test(name),

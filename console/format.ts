@@ -12,38 +12,38 @@ const UNITS = [
 ] as const
 
 /** The placeholder for an unknown value. */
-export const UNKNOWN = '–'
+export const UNKNOWN_TEXT = '–'
 
 type MaybeNumber = number | null | undefined
 
 export function formatInteger(value: MaybeNumber): string {
-  return typeof value === 'number' ? INTEGER.format(value) : UNKNOWN
+  return typeof value === 'number' ? INTEGER.format(value) : UNKNOWN_TEXT
 }
 
 export function formatNumber(value: MaybeNumber): string {
-  if (typeof value !== 'number') return UNKNOWN
+  if (typeof value !== 'number') return UNKNOWN_TEXT
   return value >= 1000 ? INTEGER.format(value) : NUMBER.format(value)
 }
 
 export function formatBytes(value: MaybeNumber): string {
-  if (typeof value !== 'number') return UNKNOWN
+  if (typeof value !== 'number') return UNKNOWN_TEXT
   const unit = Math.min(BYTE_UNITS.length - 1, value < 1 ? 0 : Math.floor(Math.log10(value) / 3))
   return `${NUMBER.format(value / 1000 ** unit)} ${BYTE_UNITS[unit]}`
 }
 
 export function formatMs(value: MaybeNumber): string {
-  return typeof value === 'number' ? `${NUMBER.format(value)} ms` : UNKNOWN
+  return typeof value === 'number' ? `${NUMBER.format(value)} ms` : UNKNOWN_TEXT
 }
 
 export function formatPercent(value: MaybeNumber): string {
-  return typeof value === 'number' ? `${NUMBER.format(value * 100)} %` : UNKNOWN
+  return typeof value === 'number' ? `${NUMBER.format(value * 100)} %` : UNKNOWN_TEXT
 }
 
 /** Formats a time as `2027-03-09 14:05:00` in the browser's time zone. @param time Milliseconds since 1970, or ISO 8601. */
 export function formatDateTime(time: MaybeNumber | string): string {
   const date = new Date(time ?? Number.NaN)
   const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000)
-  return Number.isNaN(local.getTime()) ? UNKNOWN : local.toISOString().slice(0, -'.000Z'.length).replace('T', ' ')
+  return Number.isNaN(local.getTime()) ? UNKNOWN_TEXT : local.toISOString().slice(0, -'.000Z'.length).replace('T', ' ')
 }
 
 /** Formats a duration with its two largest units, such as `3 d 4 h` or `1 min 5 s`. */

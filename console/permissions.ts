@@ -30,12 +30,12 @@ effect(() => {
   return () => abortController.abort()
 })
 
-export function hasRole(...names: readonly string[]): boolean {
+export function hasRoleOrRoot(...names: readonly string[]): boolean {
   return roles.value?.some(({ role }) => role === ROOT || names.includes(role)) ?? true
 }
 
 /** Whether the user may change members, users and roles. */
-export const mayAdminister = computed(() => !isReadOnly.value && hasRole())
+export const mayAdminister = computed(() => !isReadOnly.value && hasRoleOrRoot())
 
 /** @param recursive Whether everything below the key must be writable too. */
 export function mayWrite(key: string, recursive = false): boolean {

@@ -8,11 +8,11 @@ export const MASK = '••••••••'
 /** Only the start of a value is scanned, because lists run this check for every row. */
 const SCANNED_CHARS_MAX = 4096
 
-const WORDS = 'pass(?:word|wd|phrase)|secret|token|credential|(?:api|access|private|signing|encryption)[_.-]?key'
+const SECRET_WORDS = 'pass(?:word|wd|phrase)|secret|token|credential|(?:api|access|private|signing|encryption)[_.-]?key'
 /** These match only as whole words: `DB_PASS` matches, but `bypass` does not. */
 const SHORT_WORDS = '(?<![a-z])(?:db|pg|smtp|admin|root|user|key|store)?(?:pass|pwd?|psk)'
-const SECRET = `(?:(?:${WORDS})s?(?:[_.-]?key(?:[_.-]?base)?)?|${SHORT_WORDS})(?:[_.-]?(?:\\d{1,3}|old|new))?`
-const SECRET_KEY_NAME = new RegExp(`${SECRET}(?:/|$)`, 'i')
+const SECRET_NAME_PATTERN = `(?:(?:${SECRET_WORDS})s?(?:[_.-]?key(?:[_.-]?base)?)?|${SHORT_WORDS})(?:[_.-]?(?:\\d{1,3}|old|new))?`
+const SECRET_KEY_NAME = new RegExp(`${SECRET_NAME_PATTERN}(?:/|$)`, 'i')
 /** A rollout stores all settings of a program below this prefix, so any part of such a value may be a secret. */
 const ROLLOUT_VALUES_PREFIX = '/_rollout_values/'
 const SECRET_VALUE_PATTERNS: readonly RegExp[] = [
@@ -23,7 +23,7 @@ const SECRET_VALUE_PATTERNS: readonly RegExp[] = [
   /\b(?:muster_[0-9a-f]{48}|gh[pousr]_\w{20}|glpat-[\w-]{20}|xox[abpr]-\w|AKIA[0-9A-Z]{16}|eyJ[\w-]{10,}\.eyJ)/,
 ]
 /** Matches a field with a secret name in JSON, YAML or a .env file. */
-const SECRET_FIELD = new RegExp(`${SECRET}["']?\\s*[:=]\\s*["']?[^\\s"',}]`, 'i')
+const SECRET_FIELD = new RegExp(`${SECRET_NAME_PATTERN}["']?\\s*[:=]\\s*["']?[^\\s"',}]`, 'i')
 
 export function looksSecret(key: string, value: string | undefined): boolean {
   if (value === undefined || value === '') return false

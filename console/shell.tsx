@@ -27,7 +27,7 @@ const PAGES: readonly PageEntry[] = [
     name: 'service',
     title: 'Service',
     parent: 'services',
-    load: async () => (await import('./pages/services/one/page.tsx')).ServicePage,
+    load: async () => (await import('./pages/services/single-service/page.tsx')).ServicePage,
   },
   { name: 'rollouts', title: 'Rollouts', load: async () => (await import('./pages/rollouts/page.tsx')).RolloutsPage },
   { name: 'live', title: 'Live', load: async () => (await import('./pages/live/page.tsx')).LivePage },
@@ -42,7 +42,7 @@ setLoginPrompt(promptForLogin)
 
 export function Shell() {
   const loadedPage = useSignal<{ readonly entry: PageEntry; readonly Page: ComponentType } | undefined>(undefined)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   useSignalEffect(() => {
     const entry = PAGES.find(({ name }) => name === page.value) ?? DEFAULT_PAGE
     document.title = `${entry.title} · ${cluster.value.name || 'muster'}`
@@ -52,10 +52,10 @@ export function Shell() {
       (Page) => {
         if (!isCurrent) return
         loadedPage.value = { entry, Page }
-        problem.value = ''
+        errorMessage.value = ''
       },
       (error: unknown) => {
-        if (isCurrent) problem.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
+        if (isCurrent) errorMessage.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
       },
     )
     return () => {
@@ -87,7 +87,7 @@ export function Shell() {
       </header>
       <StaleWarning />
       <main id="main" data-page={section} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         {current !== undefined && (
           <ErrorBoundary key={`${cluster.value.base} ${current.entry.name} ${remountCount.value}`}>
             <current.Page />
@@ -164,19 +164,19 @@ function ClusterSelect() {
 }
 
 /** Shows an error message in place of a page that has thrown. */
-class ErrorBoundary extends Component<{ readonly children: ComponentChildren }, { readonly problem: string }> {
-  override state = { problem: '' }
+class ErrorBoundary extends Component<{ readonly children: ComponentChildren }, { readonly errorMessage: string }> {
+  override state = { errorMessage: '' }
 
   override componentDidCatch(error: unknown): void {
-    this.setState({ problem: messageOf(error) })
+    this.setState({ errorMessage: messageOf(error) })
   }
 
   override render() {
-    const { problem } = this.state
-    if (problem === '') return this.props.children
+    const { errorMessage } = this.state
+    if (errorMessage === '') return this.props.children
     return (
       <>
-        <Notice kind="bad">This page has failed: {problem}. The others still work.</Notice>
+        <Notice kind="bad">This page has failed: {errorMessage}. The others still work.</Notice>
         <div>
           <button type="button" onClick={() => location.reload()}>
             Reload

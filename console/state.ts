@@ -25,8 +25,8 @@ addEventListener('hashchange', () => {
 export const loginVersion = signal(0)
 
 const route = computed(() => {
-  const [name = '', page = '', ...rest] = hash.value.slice(1).split('/').map(decodeSegment)
-  return { name, page, rest }
+  const [name = '', page = '', ...segments] = hash.value.slice(1).split('/').map(decodeSegment)
+  return { name, page, rest: segments }
 })
 
 export const cluster = computed(
@@ -55,8 +55,8 @@ export function logOut(): void {
 }
 
 /** Builds the link to a page. */
-export function hrefOf(page: string, rest: readonly string[] = [], target: ClusterTarget = cluster.value): string {
-  return `#${[target.name, page, ...rest].map(encodeURIComponent).join('/')}`
+export function hrefOf(page: string, segments: readonly string[] = [], target: ClusterTarget = cluster.value): string {
+  return `#${[target.name, page, ...segments].map(encodeURIComponent).join('/')}`
 }
 
 /** Loads the console's settings from the server. */

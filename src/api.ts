@@ -31,14 +31,14 @@ export const ErrorCode = {
 } as const
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]
 
-/** The highest store index that `/muster/v1/index` can set. The safe integers above it last for centuries of writes. */
+/** The highest store index that `/muster/v1/index` can advance to. The safe integers above it last for centuries of writes. */
 export const ADVANCED_INDEX_MAX = 2 ** 52
 
 /** Size limits of one transaction. */
 export const TRANSACTION_LIMITS = {
   changesMax: 10_000,
   conditionsMax: 10_000,
-  /** Conditions with `unchangedSince`. For each one, a member that runs 1.3.0 scans all keys below the directory. */
+  /** Conditions with `unchangedSince`. The limit is low because a member that runs 1.3.0 scans all keys below the directory for each one. */
   unchangedMax: 16,
   /** Distinct ancestor directories of the changed keys. Each may have to be created. */
   directoriesMax: 30_000,
@@ -91,7 +91,7 @@ export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; reado
   600: { status: 409, message: 'A member has to be upgraded first' },
 }
 
-/** The `action` field of a response or watch event. The order has no meaning for the counters. Add new actions at the end. */
+/** The `action` field of a response or watch event. Add new actions at the end. */
 export type Action = 'get' | 'set' | 'create' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete' | 'expire'
 
 /** A member as `/v2/members` shows it. */
@@ -135,7 +135,7 @@ export interface ClientJson {
 
 /** Body of `/muster/v1/clients`. */
 export interface ClientsJson {
-  /** The time that the counts cover. */
+  /** The length of the period that the counts cover. */
   readonly seconds: number
   readonly busiest: readonly ClientJson[]
   readonly refused: readonly ClientJson[]
@@ -182,5 +182,5 @@ export interface AccessChangeJson {
   readonly losses: readonly string[]
 }
 
-/** This directory has a key for each member that runs with `--allow-downgrade`, or was removed while it did. */
-export const DOWNGRADE_HOLDS = '/_muster_allow_downgrade'
+/** This directory has a key for each member that runs with `--allow-downgrade`, or that was removed while it ran with that option. */
+export const ALLOW_DOWNGRADE_DIRECTORY = '/_muster_allow_downgrade'

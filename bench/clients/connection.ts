@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { REQUEST_MS_MAX } from '../requests.ts'
 
-export interface RawResponse {
+export interface RawHttpResponse {
   readonly status: number
   readonly body: string
   /** The size of the response, including headers. */
@@ -13,7 +13,7 @@ export interface RawResponse {
 export class RawConnection implements Disposable {
   readonly #socket: Socket
   #text = ''
-  #pending: PromiseWithResolvers<RawResponse> | undefined
+  #pending: PromiseWithResolvers<RawHttpResponse> | undefined
 
   constructor(url: string) {
     const { protocol, hostname: host, port } = new URL(url)
@@ -28,7 +28,7 @@ export class RawConnection implements Disposable {
       .on('close', () => this.#pending?.reject(new Error(`${url} closed a connection`)))
   }
 
-  send(request: string): Promise<RawResponse> {
+  send(request: string): Promise<RawHttpResponse> {
     if (this.#socket.destroyed) return Promise.reject(new Error('the connection is closed'))
     this.#pending = Promise.withResolvers()
     this.#socket.write(request)

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
-import { ROOT } from '../contenders.ts'
+import { CHECKOUT_ROOT } from '../contenders.ts'
 import type { BenchLogin, RequestKind } from './requests.ts'
 
 export const SERVICE = '/services/web'
@@ -48,14 +48,19 @@ export function clientPrograms(folder: string): readonly ClientProgram[] {
       params.login?.token ?? '',
     ],
   })
-  const libraryVersion = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).version
+  const libraryVersion = JSON.parse(readFileSync(join(CHECKOUT_ROOT, 'package.json'), 'utf8')).version
   const pythonEtcdVersion = versionOf(PYTHON, '-c', 'import importlib.metadata as m; print(m.version("python-etcd"))')
   return [
-    { client: 'curl', version: versionOf('curl', '--version'), kinds: [...KINDS, 'health'], command: curl },
-    { client: 'fetch', version: process.versions.node, kinds: KINDS, command: nodeFetch },
-    { client: 'library', version: libraryVersion, kinds: [...KINDS, 'stream'], command: library },
-    { client: 'python-etcd', version: pythonEtcdVersion, kinds: KINDS, command: python },
-    { client: 'etcdctl', version: versionOf('env', 'ETCDCTL_API=2', 'etcdctl', '-v'), kinds: KINDS, command: etcdctl },
+    { client: 'curl', version: versionOf('curl', '--version'), kinds: [...KINDS, 'health'], command: curlCommand },
+    { client: 'fetch', version: process.versions.node, kinds: KINDS, command: fetchCommand },
+    { client: 'library', version: libraryVersion, kinds: [...KINDS, 'stream'], command: libraryCommand },
+    { client: 'python-etcd', version: pythonEtcdVersion, kinds: KINDS, command: pythonEtcdCommand },
+    {
+      client: 'etcdctl',
+      version: versionOf('env', 'ETCDCTL_API=2', 'etcdctl', '-v'),
+      kinds: KINDS,
+      command: etcdctlCommand,
+    },
     java('HttpClient'),
     java('HttpURLConnection'),
   ]
@@ -75,32 +80,32 @@ function formOf({ kind }: RequestParams): string {
   return kind === 'put' ? FORM : ''
 }
 
-function curl(params: RequestParams): readonly string[] {
+function curlCommand(params: RequestParams): readonly string[] {
   const login = params.login === undefined ? [] : ['-H', `Authorization: Bearer ${params.login.token}`]
   return ['curl', '-q', '-fsS', ...login, ...(params.kind === 'put' ? ['-XPUT', '-d', FORM] : []), urlOf(params)]
 }
 
-function nodeFetch(params: RequestParams): readonly string[] {
+function fetchCommand(params: RequestParams): readonly string[] {
   const headers = JSON.stringify({ Authorization: params.login && `Bearer ${params.login.token}` })
   const write = params.kind === 'put' ? `method: 'PUT', body: new URLSearchParams('${FORM}')` : ''
   const script = `process.exit((await fetch('${urlOf(params)}', { headers: ${headers}, ${write} })).ok ? 0 : 1)`
   return [process.execPath, '-e', script]
 }
 
-function library({ kind, url, login, index }: RequestParams): readonly string[] {
+function libraryCommand({ kind, url, login, index }: RequestParams): readonly string[] {
   const options = { endpoints: [url], auth: login && { token: login.token }, streams: kind !== 'poll' }
   const calls: Partial<Record<RequestKind, string>> = {
     get: `await client.get('${KEY}')`,
     put: `await client.set('${KEY}', '${VALUE}', { ttl: ${TTL} })`,
     list: `await client.get('${SERVICE}')`,
   }
-  const script = `import { MusterClient } from ${JSON.stringify(join(ROOT, 'src/entry/client.ts'))}
+  const script = `import { MusterClient } from ${JSON.stringify(join(CHECKOUT_ROOT, 'src/entry/client.ts'))}
     await using client = new MusterClient(${JSON.stringify(options)})
     ${calls[kind] ?? `for await (const _ of client.watch('${SERVICE}', { recursive: true, from: ${index} })) break`}`
   return [process.execPath, '-e', script]
 }
 
-function python({ kind, url, login, index }: RequestParams): readonly string[] {
+function pythonEtcdCommand({ kind, url, login, index }: RequestParams): readonly string[] {
   const calls: Partial<Record<RequestKind, string>> = {
     get: `read('${KEY}')`,
     put: `write('${KEY}', '${VALUE}', ttl=${TTL})`,
@@ -112,7 +117,7 @@ function python({ kind, url, login, index }: RequestParams): readonly string[] {
   return [PYTHON, '-W', 'ignore', '-c', `import etcd; etcd.Client('${hostname}', ${port}${user}).${calls[kind]}`]
 }
 
-function etcdctl({ kind, url, login, index }: RequestParams): readonly string[] {
+function etcdctlCommand({ kind, url, login, index }: RequestParams): readonly string[] {
   const args: Partial<Record<RequestKind, readonly string[]>> = {
     get: ['get', KEY],
     put: ['set', `--ttl=${TTL}`, KEY, VALUE],

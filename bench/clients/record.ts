@@ -42,8 +42,8 @@ const port = await freePort()
 const host = `127.0.0.1:${port}`
 const url = `http://${host}`
 // The member must advertise the relay's address, because etcdctl switches to the advertised URL.
-const advertising = withFlags(resolveContender('muster'), [`--advertise-client-urls=${url}`])
-const cluster = await BenchCluster.start(advertising, workspace, [], 1)
+const contender = withFlags(resolveContender('muster'), [`--advertise-client-urls=${url}`])
+const cluster = await BenchCluster.start(contender, workspace, [], 1)
 const memberPort = Number(new URL((await cluster.leader()).clientUrl).port)
 /** The packets of each captured request that has not been stored yet. */
 const captured: string[][] = []
@@ -53,7 +53,7 @@ const root = await enableAuth(cluster, ['shop'], '/services/*')
 const user: BenchLogin = { user: 'shop', token: await createToken(root, 'shop') }
 const { index } = await root.set(KEY, VALUE)
 
-for (const { client, version, kinds, command } of clientPrograms(workspace.folder('java'))) {
+for (const { client, version, kinds, command } of clientPrograms(workspace.createFolder('java'))) {
   for (const kind of kinds) {
     for (const login of [undefined, user]) {
       const child = workspace.spawn('strace', [...STRACE_ARGS, ...command({ kind, url, login, index })], {

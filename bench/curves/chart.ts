@@ -6,7 +6,7 @@
 import { max, ticks } from 'd3-array'
 import type { Curve, Panel, Point } from './curve.ts'
 
-/** The points that one contender measured, in the order of the curve's x values. */
+/** The points measured for one server (muster or etcd), in the order of the curve's x values. */
 export interface ContenderPoints {
   readonly label: string
   readonly points: readonly Point[]
@@ -20,11 +20,11 @@ circle.c0{fill:#0969da}circle.c1{fill:#bc4c00}
 @media(prefers-color-scheme:dark){text{fill:#9198a1}.title{fill:#f0f6fc}.grid{stroke:#3d444d}.c0{stroke:#4493f8}.c1{stroke:#f0883e}
 circle.c0{fill:#4493f8}circle.c1{fill:#f0883e}}`
 
-/** Returns the chart as SVG. `at` lists the x values that were measured. */
-export function drawCurve(curve: Curve, at: readonly number[], lines: readonly ContenderPoints[]): string {
+/** Returns the chart as SVG. `xValues` lists the x values that were measured. */
+export function drawCurve(curve: Curve, xValues: readonly number[], lines: readonly ContenderPoints[]): string {
   const width = PANEL.width * curve.panels.length
   const panels = curve.panels.map((panel, index) => {
-    return `<g transform="translate(${index * PANEL.width} 0)">${drawPanel(panel, curve.axis, at, lines)}</g>`
+    return `<g transform="translate(${index * PANEL.width} 0)">${drawPanel(panel, curve.xAxisLabel, xValues, lines)}</g>`
   })
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${PANEL.height + 26}" role="img">`,
@@ -37,21 +37,21 @@ export function drawCurve(curve: Curve, at: readonly number[], lines: readonly C
   ].join('\n')
 }
 
-function drawPanel(panel: Panel, axis: string, at: readonly number[], lines: readonly ContenderPoints[]): string {
+function drawPanel(panel: Panel, axis: string, xValues: readonly number[], lines: readonly ContenderPoints[]): string {
   const numbers = lines.flatMap(({ points }) => points.flatMap((point) => panel.series.map(({ id }) => point[id] ?? 0)))
   const tickValues = ticks(0, max(numbers) || 1, TICKS)
   const step = (tickValues[1] ?? 1) - (tickValues[0] ?? 0)
   const top = Math.ceil((max(numbers) || 1) / step) * step
   const bottomY = PANEL.height - PANEL.bottom
   const x = (index: number) => {
-    return PANEL.left + ((index + 0.5) / at.length) * (PANEL.width - PANEL.left - PANEL.right)
+    return PANEL.left + ((index + 0.5) / xValues.length) * (PANEL.width - PANEL.left - PANEL.right)
   }
   const y = (value: number) => bottomY - (value / top) * (bottomY - PANEL.top)
   const gridLines = ticks(0, top, TICKS).map((tick) => {
     const line = `<path class="grid" d="M${PANEL.left} ${round(y(tick))}H${PANEL.width - PANEL.right}"/>`
     return `${line}<text x="${PANEL.left - 6}" y="${round(y(tick) + 4)}" text-anchor="end">${formatCompact(tick)}</text>`
   })
-  const axisLabels = at.map((value, index) => {
+  const axisLabels = xValues.map((value, index) => {
     return `<text x="${round(x(index))}" y="${bottomY + 16}" text-anchor="middle">${formatCompact(value)}</text>`
   })
   const middle = (PANEL.left + PANEL.width - PANEL.right) / 2

@@ -4,7 +4,7 @@
 import type { Contender } from '../contenders.ts'
 import type { Workspace } from '../workspace.ts'
 
-/** One chart of a curve, with a line for each series and contender. */
+/** One chart of a curve, with a line for each series and each server being compared. */
 export interface Panel {
   readonly title: string
   readonly series: readonly {
@@ -31,11 +31,11 @@ export interface Curve {
   readonly name: string
   readonly title: string
   /** The label of the x axis, which names the parameter that varies. */
-  readonly axis: string
-  readonly at: readonly number[]
+  readonly xAxisLabel: string
+  readonly xValues: readonly number[]
   /** The x values used with `--quick`. */
-  readonly quickAt: readonly number[]
+  readonly quickXValues: readonly number[]
   readonly panels: readonly Panel[]
   /** Measures the points in order. Several points may share a cluster. @throws Error when the load fails. */
-  measure(context: PointContext, at: readonly number[]): AsyncIterable<Point>
+  measure(context: PointContext, xValues: readonly number[]): AsyncIterable<Point>
 }

@@ -17,9 +17,9 @@ const TTL_SECONDS = 3600
 export const INSTANCES_CURVE: Curve = {
   name: 'instances',
   title: `Registered instances, heartbeats over ${CONNECTIONS} connections`,
-  axis: 'instances',
-  at: [1000, 10_000, 100_000],
-  quickAt: [1000, 2000],
+  xAxisLabel: 'instances',
+  xValues: [1000, 10_000, 100_000],
+  quickXValues: [1000, 2000],
   panels: [
     { title: 'heartbeats a second', series: [{ id: 'heartbeatRate', label: '' }] },
     { title: 'CPU of all members for one, µs', series: [{ id: 'heartbeatCpuMicros', label: '' }] },
@@ -27,12 +27,12 @@ export const INSTANCES_CURVE: Curve = {
   measure: measureByInstances,
 }
 
-async function* measureByInstances(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
+async function* measureByInstances(context: PointContext, xValues: readonly number[]): AsyncIterable<Point> {
   const { contender, workspace, seconds } = context
   const cluster = await BenchCluster.start(contender, workspace)
   try {
     const { clientUrl } = await cluster.leader()
-    for (const instances of at) {
+    for (const instances of xValues) {
       const base = { url: clientUrl, method: 'PUT', connections: CONNECTIONS, keys: instances, layout: 'flat' } as const
       const spec = { ...base, valueBytes: 0, query: '', seconds }
       const form = `value=10.0.0.1:8080&ttl=${TTL_SECONDS}`

@@ -4,84 +4,84 @@
 import { BenchCluster } from '../cluster.ts'
 import { cpuMicros, residentBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
-import type { LoadResult, LoadSpec } from '../load-spec.ts'
+import type { LoadRunResult, LoadSpec } from '../load-spec.ts'
 import type { Curve, Panel, Point, PointContext } from './curve.ts'
 
 const KEYS = 1000
 const CONNECTIONS = 64
 const VALUE_BYTES = 256
-const STORED_BYTES = 100
+const STORED_VALUE_BYTES = 100
 const WARM_UP_SECONDS = 1
 const MEBIBYTE = 1024 * 1024
 
-const RATES: Panel = {
+const RATES_PANEL: Panel = {
   title: 'requests a second',
   series: [
     { id: 'getRate', label: 'GET' },
     { id: 'putRate', label: 'PUT' },
   ],
 }
-const TAIL_LATENCY: Panel = { title: 'slowest hundredth of PUTs, ms', series: [{ id: 'putP99Ms', label: '' }] }
+const TAIL_LATENCY_PANEL: Panel = { title: 'slowest hundredth of PUTs, ms', series: [{ id: 'putP99Ms', label: '' }] }
 
 export const REQUEST_CURVES: readonly Curve[] = [
   {
     name: 'value-size',
     title: `Size of values, ${CONNECTIONS} connections`,
-    axis: 'bytes of a value',
-    at: [16, 256, 1024, 4096, 16_384, 65_536],
-    quickAt: [16, 1024],
-    panels: [RATES, TAIL_LATENCY],
-    measure: (context, at) => measureOnOneCluster(context, at, (valueBytes) => ({ valueBytes })),
+    xAxisLabel: 'bytes of a value',
+    xValues: [16, 256, 1024, 4096, 16_384, 65_536],
+    quickXValues: [16, 1024],
+    panels: [RATES_PANEL, TAIL_LATENCY_PANEL],
+    measure: (context, xValues) => measureOnOneCluster(context, xValues, (valueBytes) => ({ valueBytes })),
   },
   {
     name: 'connections',
     title: `Connections, values of ${VALUE_BYTES} bytes`,
-    axis: 'connections',
-    at: [1, 4, 16, 64, 256, 1024],
-    quickAt: [1, 16],
-    panels: [RATES, TAIL_LATENCY],
-    measure: (context, at) => measureOnOneCluster(context, at, (connections) => ({ connections })),
+    xAxisLabel: 'connections',
+    xValues: [1, 4, 16, 64, 256, 1024],
+    quickXValues: [1, 16],
+    panels: [RATES_PANEL, TAIL_LATENCY_PANEL],
+    measure: (context, xValues) => measureOnOneCluster(context, xValues, (connections) => ({ connections })),
   },
   {
     name: 'keys',
-    title: `Stored keys of ${STORED_BYTES} bytes`,
-    axis: 'keys in the store',
-    at: [1000, 10_000, 100_000, 1_000_000],
-    quickAt: [1000, 2000],
-    panels: [RATES, { title: 'memory of a member, MiB', series: [{ id: 'residentMebibytes', label: '' }] }],
+    title: `Stored keys of ${STORED_VALUE_BYTES} bytes`,
+    xAxisLabel: 'keys in the store',
+    xValues: [1000, 10_000, 100_000, 1_000_000],
+    quickXValues: [1000, 2000],
+    panels: [RATES_PANEL, { title: 'memory of a member, MiB', series: [{ id: 'residentMebibytes', label: '' }] }],
     measure: measureByStoredKeys,
   },
   {
     name: 'members',
     title: `Members on one machine, ${CONNECTIONS} connections`,
-    axis: 'members',
-    at: [1, 3, 5],
-    quickAt: [1, 3],
-    panels: [RATES, { title: 'CPU of all members for a PUT, µs', series: [{ id: 'putCpuMicros', label: '' }] }],
+    xAxisLabel: 'members',
+    xValues: [1, 3, 5],
+    quickXValues: [1, 3],
+    panels: [RATES_PANEL, { title: 'CPU of all members for a PUT, µs', series: [{ id: 'putCpuMicros', label: '' }] }],
     measure: measureByMembers,
   },
 ]
 
 async function* measureOnOneCluster(
   context: PointContext,
-  at: readonly number[],
+  xValues: readonly number[],
   specAt: (x: number) => Partial<LoadSpec>,
 ): AsyncIterable<Point> {
   const cluster = await BenchCluster.start(context.contender, context.workspace)
   try {
-    for (const x of at) yield await measureReadsAndWrites(context, cluster, specAt(x))
+    for (const x of xValues) yield await measureReadsAndWrites(context, cluster, specAt(x))
   } finally {
     await cluster.stop()
   }
 }
 
 /** Adds more keys for each point. The measured requests use a separate set of 1,000 keys. */
-async function* measureByStoredKeys(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
+async function* measureByStoredKeys(context: PointContext, xValues: readonly number[]): AsyncIterable<Point> {
   const cluster = await BenchCluster.start(context.contender, context.workspace)
   try {
-    for (const keys of at) {
+    for (const keys of xValues) {
       const { clientUrl } = await cluster.leader()
-      const fill = { ...specFor(clientUrl, 'PUT', 0), keys, layout: 'nested', valueBytes: STORED_BYTES } as const
+      const fill = { ...specFor(clientUrl, 'PUT', 0), keys, layout: 'nested', valueBytes: STORED_VALUE_BYTES } as const
       expectNoErrors(await runLoad(context.workspace, { ...fill, operationsMax: keys }))
       yield await measureReadsAndWrites(context, cluster)
     }
@@ -90,8 +90,8 @@ async function* measureByStoredKeys(context: PointContext, at: readonly number[]
   }
 }
 
-async function* measureByMembers(context: PointContext, at: readonly number[]): AsyncIterable<Point> {
-  for (const members of at) {
+async function* measureByMembers(context: PointContext, xValues: readonly number[]): AsyncIterable<Point> {
+  for (const members of xValues) {
     const cluster = await BenchCluster.start(context.contender, context.workspace, [], members)
     try {
       yield await measureReadsAndWrites(context, cluster)
@@ -141,7 +141,7 @@ function specFor(url: string, method: 'PUT' | 'GET', seconds: number): LoadSpec 
 }
 
 /** @throws Error if any request failed, because a rate that includes failures is meaningless. */
-export function expectNoErrors(result: LoadResult): LoadResult {
+export function expectNoErrors(result: LoadRunResult): LoadRunResult {
   if (result.errors > 0) throw new Error(`${result.errors} of ${result.operations} requests failed`)
   return result
 }

@@ -8,10 +8,10 @@ import type { Curve, Point, PointContext } from './curve.ts'
 export const WATCHERS_CURVE: Curve = {
   name: 'watchers',
   title: 'Watchers of one key, values of 256 bytes',
-  axis: 'watchers',
+  xAxisLabel: 'watchers',
   // The last value fits within a limit of 20,000 open files, including the descriptors that a member reserves.
-  at: [10, 100, 1000, 10_000, 18_000],
-  quickAt: [10, 100],
+  xValues: [10, 100, 1000, 10_000, 18_000],
+  quickXValues: [10, 100],
   panels: [
     { title: 'events a second, over all watchers', series: [{ id: 'eventRate', label: '' }] },
     { title: 'CPU of all members for an event, µs', series: [{ id: 'eventCpuMicros', label: '' }] },
@@ -21,14 +21,14 @@ export const WATCHERS_CURVE: Curve = {
 
 async function* measureByWatchers(
   { contender, workspace, seconds }: PointContext,
-  at: readonly number[],
+  xValues: readonly number[],
 ): AsyncIterable<Point> {
   const cluster = await BenchCluster.start(contender, workspace)
-  const effort = { seconds, warmUpSeconds: 1, watchers: 0, bulkKeys: 0, ttlKeys: 0, failovers: 0 }
+  const workload = { seconds, warmUpSeconds: 1, watchers: 0, bulkKeys: 0, ttlKeys: 0, failovers: 0 }
   try {
-    for (const watchers of at) {
+    for (const watchers of xValues) {
       const [sample] = await watchJob.run({
-        ...{ cluster, workspace, effort: { ...effort, watchers } },
+        ...{ cluster, workspace, workload: { ...workload, watchers } },
         selectedRows: new Set(['watch']),
       })
       const [error] = sample?.errors ?? ['nothing was measured']

@@ -38,8 +38,8 @@ export async function startDeployment(
     await (api === 'catalog' ? fillCatalog : fillKeys)(leader.clientUrl)
     const login = hasTls && !isEtcd ? await logIn(cluster) : undefined
     const url = endpoints[cluster.members.indexOf(leader)] ?? leader.clientUrl
-    const isLeading = async (): Promise<boolean> => (await cluster.leader()) === leader
-    return { label, url, login, dns, cluster, pids: cluster.pids, isLeading, stop: () => cluster.stop() }
+    const hasSameLeader = async (): Promise<boolean> => (await cluster.leader()) === leader
+    return { label, url, login, dns, cluster, pids: cluster.pids, hasSameLeader, stop: () => cluster.stop() }
   } catch (error) {
     await cluster.stop()
     throw error
@@ -67,5 +67,5 @@ async function startConsulDeployment(hasTls: boolean, workspace: Workspace): Pro
     throw error
   }
   const url = hasTls ? `https://127.0.0.1:${tlsPort}` : plainUrl
-  return { label: 'Consul', url, dns: { port, domain: 'consul' }, pids, isLeading: async () => true, stop }
+  return { label: 'Consul', url, dns: { port, domain: 'consul' }, pids, hasSameLeader: async () => true, stop }
 }

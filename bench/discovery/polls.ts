@@ -10,23 +10,23 @@ import { randomValue } from '../requests.ts'
 import type { DeploymentContext, MetricValues } from '../row.ts'
 import { inBatches } from '../rows/tokens.ts'
 import { requestTo } from './replays.ts'
-import { PER_SERVICE, randomTtl, VALUE_BYTES } from './services.ts'
+import { INSTANCES_PER_SERVICE, randomTtl, VALUE_BYTES } from './services.ts'
 
 const WATCHERS = 500
 const SERVICE = '/v2/keys/services/s0'
 
-export async function pollService({ deployment, effort, onWarm }: DeploymentContext): Promise<MetricValues> {
+export async function pollService({ deployment, workload, onWarmedUp }: DeploymentContext): Promise<MetricValues> {
   using stack = new DisposableStack()
   const writer = stack.use(new RawConnection(deployment.url))
   let index = 0
   const write = async (value: string): Promise<void> => {
-    const path = `${SERVICE}/i${index % PER_SERVICE}`
+    const path = `${SERVICE}/i${index % INSTANCES_PER_SERVICE}`
     const { status, body } = await writer.send(requestTo(deployment, 'fetch', 'put', { path, value, ttl: randomTtl() }))
     if (status !== 200) throw new Error(`a write was answered with ${status}`)
     index = JSON.parse(body).node.modifiedIndex
   }
   await write(randomValue(VALUE_BYTES))
-  const watchers = await inBatches(Array.from({ length: Math.min(WATCHERS, effort.watchers) }), async () => {
+  const watchers = await inBatches(Array.from({ length: Math.min(WATCHERS, workload.watchers) }), async () => {
     const watcher = stack.use(new RawConnection(deployment.url))
     // A real watcher also lists the service first.
     await watcher.send(requestTo(deployment, 'fetch', 'list', { path: SERVICE }))
@@ -44,10 +44,10 @@ export async function pollService({ deployment, effort, onWarm }: DeploymentCont
     }
     return events
   }
-  await writeFor(effort.warmUpSeconds)
-  await onWarm?.()
+  await writeFor(workload.warmUpSeconds)
+  await onWarmedUp?.()
   const [fromMs, before] = [performance.now(), cpuMicros(deployment.pids)]
-  const events = await writeFor(effort.seconds)
+  const events = await writeFor(workload.seconds)
   return {
     rate: (events * 1000) / (performance.now() - fromMs),
     cpuMicros: (cpuMicros(deployment.pids) - before) / events,

@@ -11,7 +11,7 @@ import { cpuMicros } from '../cpu.ts'
 import { runReplay } from '../load.ts'
 import { randomValue } from '../requests.ts'
 import type { Deployment, DeploymentContext, MetricValues } from '../row.ts'
-import { KEYS, PER_SERVICE, randomTtl, SERVICES, VALUE_BYTES } from './services.ts'
+import { INSTANCES_PER_SERVICE, KEYS, randomTtl, SERVICES, VALUE_BYTES } from './services.ts'
 
 export const CONNECTIONS = 64
 /** How many of each client's requests are verified. It is even, because GETs and listings alternate in the mixed benchmark. */
@@ -22,18 +22,18 @@ const SIZE_TOLERANCE = 0.04
  * Time for the connections to open before the load starts, since real clients keep their connections open. Otherwise p99 would reflect the
  * first requests, and Consul would spend a second of the measurement on handshakes.
  */
-const OPEN_MS = { plain: 1000, tls: 2000 } as const
+const CONNECT_MS = { plain: 1000, tls: 2000 } as const
 
 interface CheckedRequest {
   readonly request: string
   isCorrect(body: string): boolean
 }
 
-interface KeyNode {
+interface ResponseNode {
   readonly key: string
   readonly value?: string
   readonly ttl?: number
-  readonly nodes?: readonly KeyNode[]
+  readonly nodes?: readonly ResponseNode[]
 }
 
 export function listServices(context: DeploymentContext): Promise<MetricValues> {
@@ -44,7 +44,7 @@ export function getInstances(context: DeploymentContext): Promise<MetricValues> 
   return replay(context, [shuffled(KEYS).map((key) => getRequest(context.deployment, 'fetch', key))])
 }
 
-/** Adds an `StateOrigin` header, which makes the request bypass the fast path and go through fastify. */
+/** Adds an Origin header, which makes the request bypass the fast path and go through fastify. */
 export function getThroughRouter(context: DeploymentContext): Promise<MetricValues> {
   const { deployment } = context
   const checkedRequests = shuffled(KEYS)
@@ -53,7 +53,7 @@ export function getThroughRouter(context: DeploymentContext): Promise<MetricValu
   return replay(context, [checkedRequests])
 }
 
-export function readAsAllClients(context: DeploymentContext): Promise<MetricValues> {
+export function replayReadsOfAllClients(context: DeploymentContext): Promise<MetricValues> {
   const { deployment } = context
   const clients = new Set(RECORDINGS.filter(({ kind }) => kind === 'list').map(({ client }) => client))
   const requestsFor = (client: string): readonly CheckedRequest[] =>
@@ -73,7 +73,7 @@ export function putInstances(context: DeploymentContext): Promise<MetricValues> 
       isCorrect: (body) => isInstance(nodeOf(body)) && nodeOf(body).value === value,
     }
   })
-  return replay(context, [checkedRequests], context.effort.settleSeconds)
+  return replay(context, [checkedRequests], context.workload.clusterWarmUpSeconds)
 }
 
 export function queryHealth(context: DeploymentContext): Promise<MetricValues> {
@@ -81,7 +81,7 @@ export function queryHealth(context: DeploymentContext): Promise<MetricValues> {
     request: requestTo(context.deployment, 'curl', 'health', { path: `/v1/health/service/${name}` }),
     isCorrect(body) {
       const entries: readonly { Service: { Service: string } }[] = JSON.parse(body)
-      return entries.length === PER_SERVICE && entries.every(({ Service }) => Service.Service === name)
+      return entries.length === INSTANCES_PER_SERVICE && entries.every(({ Service }) => Service.Service === name)
     },
   })
   return replay(context, [shuffled(SERVICES).map(requestFor)])
@@ -92,9 +92,9 @@ export function requestTo(
   { url, login }: Deployment,
   client: string,
   kind: RequestKind,
-  filling: Omit<RequestValues, 'host'>,
+  values: Omit<RequestValues, 'host'>,
 ): string {
-  return requestOf(client, kind, { host: new URL(url).host, login, ...filling }).join('')
+  return requestOf(client, kind, { host: new URL(url).host, login, ...values }).join('')
 }
 
 function getRequest(deployment: Deployment, client: string, key: string): CheckedRequest {
@@ -109,16 +109,16 @@ function listRequest(deployment: Deployment, client: string, name: string): Chec
     request: requestTo(deployment, client, 'list', { path: `/v2/keys/services/${name}` }),
     isCorrect(body) {
       const { key, nodes = [] } = nodeOf(body)
-      return key === `/services/${name}` && nodes.length === PER_SERVICE && nodes.every(isInstance)
+      return key === `/services/${name}` && nodes.length === INSTANCES_PER_SERVICE && nodes.every(isInstance)
     },
   }
 }
 
-function nodeOf(body: string): KeyNode {
+function nodeOf(body: string): ResponseNode {
   return JSON.parse(body).node
 }
 
-function isInstance({ value, ttl = 0 }: KeyNode): boolean {
+function isInstance({ value, ttl = 0 }: ResponseNode): boolean {
   return value?.length === VALUE_BYTES && ttl > 0
 }
 
@@ -127,11 +127,11 @@ function shuffled(names: readonly string[]): readonly string[] {
   return ranked.sort((a, b) => a.rank - b.rank).map(({ name }) => name)
 }
 
-/** @param groups The requests of each client. @param settleSeconds Extra warm-up time, which the write path needs. */
+/** @param groups The requests of each client. @param extraWarmUpSeconds Extra warm-up time, which the write path needs. */
 async function replay(
-  { deployment, workspace, effort, onWarm }: DeploymentContext,
+  { deployment, workspace, workload, onWarmedUp }: DeploymentContext,
   groups: readonly (readonly CheckedRequest[])[],
-  settleSeconds = 0,
+  extraWarmUpSeconds = 0,
 ): Promise<MetricValues> {
   const requests = groups.map((group) => group.map(({ request }) => request))
   const load = (seconds: number, afterMs = 0) =>
@@ -141,13 +141,13 @@ async function replay(
       requests,
     )
   await verifyResponses(deployment, groups)
-  await load(settleSeconds + effort.warmUpSeconds)
-  const openMs = deployment.url.startsWith('https:') ? OPEN_MS.tls : OPEN_MS.plain
+  await load(extraWarmUpSeconds + workload.warmUpSeconds)
+  const connectMs = deployment.url.startsWith('https:') ? CONNECT_MS.tls : CONNECT_MS.plain
   const [before, { operations, seconds, p99Ms, errors, bytes }] = await Promise.all([
-    sleep(openMs)
-      .then(onWarm)
+    sleep(connectMs)
+      .then(onWarmedUp)
       .then(() => cpuMicros(deployment.pids)),
-    load(effort.seconds, openMs),
+    load(workload.seconds, connectMs),
   ])
   const cpu = cpuMicros(deployment.pids) - before
   if (operations === 0) throw new Error('no request was answered in time')

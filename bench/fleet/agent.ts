@@ -1,17 +1,17 @@
 /**
  * A simulated agent. It uses the real heartbeat, member selection and retry code of `muster register`.
  *
- * Its connections, its watch on drains and its instances (which have no health checks) are simulated. `tests/e2e/services/fleet.test.ts`
- * compares its requests with those of a real agent.
+ * Its connections, its watch on drain markers and its service instances (which have no health checks) are simulated.
+ * `tests/e2e/services/fleet.test.ts` compares its requests with those of a real agent.
  */
 import type { SecureContext, TLSSocket } from 'node:tls'
-import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
-import { Heartbeat, type Renewable } from '../../src/agents/register/heartbeat.ts'
+import { createKeyStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { type Renewable, SharedHeartbeat } from '../../src/agents/register/heartbeat.ts'
 import type { KeyStore } from '../../src/agents/register/ports.ts'
 import { drainDirectory } from '../../src/catalog/drain.ts'
-import { keysOf, type PlacedKey } from '../../src/catalog/layouts/keys.ts'
+import { type RegistrationKey, registrationKeysOf } from '../../src/catalog/layouts/keys.ts'
 import { type InstanceStatus, makeInstance } from '../../src/catalog/record.ts'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import { Members } from '../../src/client/cluster/members.ts'
 import { ClientError } from '../../src/client/errors.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
@@ -24,9 +24,9 @@ import { POLL_MS_DEFAULT } from '../../src/client/watch/poll.ts'
 import { streamTarget } from '../../src/client/watch/stream.ts'
 import { backoffMs, pause } from '../../src/platform/backoff.ts'
 import { RawTlsTransport } from './raw-transport.ts'
-import { type FleetSpec, type HealthChange, nowMs, PER_AGENT, serviceOf } from './spec.ts'
+import { type FleetSpec, type HealthChange, INSTANCES_PER_AGENT, nowMs, serviceOf } from './spec.ts'
 
-const SETTINGS = resolveAnnounceOptions({})
+const SETTINGS = resolveRegistrationOptions({})
 const NEVER_ABORTED = new AbortController().signal
 const ATTEMPTS_MAX = 20
 
@@ -36,9 +36,9 @@ class SimulatedInstance implements Renewable {
   readonly id: string
   /** The directory that holds the drain markers of the instance's service. */
   readonly drainPath: string
-  aliveKeys: readonly PlacedKey[]
+  renewableKeys: readonly RegistrationKey[]
   /** How many times a heartbeat found the instance's keys missing or changed. */
-  lost = 0
+  lostCount = 0
   /** Until this time a failed renewal is not counted, because the heartbeat may have raced with a health change. */
   ignoreMissesUntilMs = 0
   readonly #number: number
@@ -46,13 +46,13 @@ class SimulatedInstance implements Renewable {
   constructor(number: number, instances: number) {
     this.#number = number
     this.service = serviceOf(number, instances)
-    this.id = `machine-${Math.floor(number / PER_AGENT)}:service-${this.service}:8080`
+    this.id = `machine-${Math.floor(number / INSTANCES_PER_AGENT)}:service-${this.service}:8080`
     this.drainPath = drainDirectory(SETTINGS.prefix, `service-${this.service}`)
-    this.aliveKeys = this.keysForStatus('passing')
+    this.renewableKeys = this.keysForStatus('passing')
   }
 
-  keysForStatus(status: InstanceStatus): readonly PlacedKey[] {
-    const [name, agent] = [`service-${this.service}`, `machine-${Math.floor(this.#number / PER_AGENT)}`]
+  keysForStatus(status: InstanceStatus): readonly RegistrationKey[] {
+    const [name, agent] = [`service-${this.service}`, `machine-${Math.floor(this.#number / INSTANCES_PER_AGENT)}`]
     const host = `10.${this.#number >> 16}.${(this.#number >> 8) & 255}.${this.#number & 255}`
     const instance = makeInstance({
       name,
@@ -63,20 +63,23 @@ class SimulatedInstance implements Renewable {
       tags: ['v2', 'eu'],
     })
     const since = new Date().toISOString().replace(/\.\d+Z$/, 'Z')
-    return keysOf({ ...instance, agent, status, since }, SETTINGS.layouts, { ...SETTINGS, exposedPort: 8080 })
+    return registrationKeysOf({ ...instance, agent, status, since }, SETTINGS.layouts, {
+      ...SETTINGS,
+      exposedPort: 8080,
+    })
   }
 
   /** A lost instance is only counted. It is not registered again. */
-  readonly settledKeys = undefined
+  readonly stableKeys = undefined
 
-  recovered(): void {}
+  onRecovered(): void {}
 
-  renewed(): void {}
+  onRenewed(): void {}
 
-  missed(): void {}
+  onRenewalFailed(): void {}
 
-  refreshAlone(): void {
-    if (nowMs() > this.ignoreMissesUntilMs) this.lost += 1
+  refreshOwnKeys(): void {
+    if (nowMs() > this.ignoreMissesUntilMs) this.lostCount += 1
   }
 }
 
@@ -95,10 +98,10 @@ export class SimulatedAgent {
     this.#transport = new RawTlsTransport(secureContext, token)
     this.#http = new Http(this.#options, () => this.#transport)
     this.#client = new Keys(this.#http, new Prefix(''))
-    this.#store = clientStore(this.#client, requestTimeoutMs(SETTINGS.refreshMs))
+    this.#store = createKeyStore(this.#client, requestTimeoutMs(SETTINGS.refreshMs))
     this.instances = Array.from(
-      { length: PER_AGENT },
-      (_, at) => new SimulatedInstance(number * PER_AGENT + at, instances),
+      { length: INSTANCES_PER_AGENT },
+      (_, at) => new SimulatedInstance(number * INSTANCES_PER_AGENT + at, instances),
     )
   }
 
@@ -108,12 +111,12 @@ export class SimulatedAgent {
   }
 
   async start(): Promise<void> {
-    const heartbeat = new Heartbeat(this.#store, SETTINGS.refreshMs)
+    const heartbeat = new SharedHeartbeat(this.#store, SETTINGS.refreshMs)
     let index = 0
     for (const instance of this.instances) {
       await withRetry(() => this.#store.read(`${instance.drainPath}/${instance.id}`, NEVER_ABORTED))
-      for (const key of instance.aliveKeys) index = await this.#write(key)
-      this.#disposables.defer(heartbeat.join(instance))
+      for (const key of instance.renewableKeys) index = await this.#write(key)
+      this.#disposables.defer(heartbeat.add(instance))
     }
     for (const { drainPath } of this.instances) {
       await withRetry(() => this.#client.get(drainPath, { recursive: true, quorum: true })).catch((error) => {
@@ -123,7 +126,7 @@ export class SimulatedAgent {
     this.#disposables.adopt(new EndpointSync(this.#http, new Members(this.#http), this.#options), (sync) =>
       sync.close(),
     )
-    await new Promise<void>((opened) => void this.#watchDrains(index + 1, opened))
+    await new Promise<void>((onOpened) => void this.#watchDrains(index + 1, onOpened))
   }
 
   close(): Promise<void> {
@@ -133,24 +136,24 @@ export class SimulatedAgent {
   }
 
   /** Imitates the client's `watchBatches` for directories that have no events. */
-  async #watchDrains(from: number, opened: () => void): Promise<void> {
+  async #watchDrains(from: number, onOpened: () => void): Promise<void> {
     const http = this.#http
     const paths = this.instances.map(({ drainPath }) => drainPath)
     for (let next = from, failures = 0; !this.#disposables.disposed; ) {
       const endpoint = http.endpoints.pick([])
       const target = streamTarget(paths, { recursive: true, waitIndex: next, pollMs: POLL_MS_DEFAULT }, true)
-      const shouldSwitchMember = (): boolean => http.hasRenewed && http.endpoints.current !== endpoint
+      const shouldSwitchMember = (): boolean => http.isRenewingLeanClient && http.endpoints.current !== endpoint
       const socket = await this.#transport.open(endpoint, true)
       this.#stream = socket
       socket.on('data', (text: string) => {
         if (/^HTTP\/1.1 [^2]/.test(text) || shouldSwitchMember()) return void socket.destroy()
         next = Math.max(next, Number(/"index":(\d+)/.exec(text)?.[1] ?? 0) + 1)
         failures = 0
-        http.streams.recordAttempt(true)
-        opened()
+        http.streamSupport.recordAttempt(true)
+        onOpened()
       })
       socket.write(this.#transport.serializeRequest(endpoint, { method: 'GET', target }))
-      const endPoll = http.beginPoll()
+      const endPoll = http.acquireWatchSlot()
       if (!socket.destroyed) await new Promise((ended) => socket.on('close', ended))
       endPoll()
       if (shouldSwitchMember()) continue
@@ -162,9 +165,9 @@ export class SimulatedAgent {
 
   /** Switches an instance between passing and critical, with the same requests as a real registration. */
   async toggleHealth(instance: SimulatedInstance): Promise<HealthChange> {
-    const [, address] = instance.aliveKeys
+    const [, address] = instance.renewableKeys
     const keys = instance.keysForStatus(address === undefined ? 'passing' : 'critical')
-    const [record] = keys as [PlacedKey]
+    const [record] = keys as [RegistrationKey]
     const change = { service: instance.service, index: 0, sentMs: 0 }
     instance.ignoreMissesUntilMs = Number.POSITIVE_INFINITY
     await withRetry(() => this.#store.read(record.path, NEVER_ABORTED))
@@ -172,13 +175,14 @@ export class SimulatedAgent {
       change.sentMs = nowMs()
       change.index = await this.#write(key)
     }
-    if (address !== undefined) await withRetry(() => this.#store.removeIf(address.path, address.value, NEVER_ABORTED))
-    instance.aliveKeys = keys
+    if (address !== undefined)
+      await withRetry(() => this.#store.removeIfValue(address.path, address.value, NEVER_ABORTED))
+    instance.renewableKeys = keys
     instance.ignoreMissesUntilMs = nowMs() + SETTINGS.refreshMs
     return change
   }
 
-  async #write({ path, value }: PlacedKey): Promise<number> {
+  async #write({ path, value }: RegistrationKey): Promise<number> {
     return (await withRetry(() => this.#client.set(path, value, { ttl: SETTINGS.ttl, brief: true }))).index
   }
 }

@@ -1,4 +1,4 @@
-/** The read load while the fleet runs: one Consul blocking query per service, and DNS queries at a steady rate. */
+/** The read load during the fleet benchmark: one Consul blocking query per service, and DNS queries at a steady rate. */
 import { createSocket } from 'node:dgram'
 import { decode, encode } from 'dns-packet'
 import { Agent } from 'undici'
@@ -12,7 +12,7 @@ const SERVFAIL = 2
 
 export class FleetReaders {
   /** Counts of DNS responses with addresses (`good`) and without (`bad`). */
-  readonly dns = { good: 0, bad: 0 }
+  readonly dnsResponses = { good: 0, bad: 0 }
   /** The responses to the blocking queries of each service, in order. */
   readonly #responses: { readonly index: number; readonly atMs: number }[][]
   readonly #dispatcher: Agent
@@ -32,7 +32,7 @@ export class FleetReaders {
     this.#socket.on('message', (packet) => {
       const { flags = 0, answers = [] } = decode(packet)
       // A member that has just started returns SERVFAIL, so that clients try the next member. This is not counted.
-      if ((flags & RCODE_MASK) !== SERVFAIL) this.dns[answers.length > 0 ? 'good' : 'bad'] += 1
+      if ((flags & RCODE_MASK) !== SERVFAIL) this.dnsResponses[answers.length > 0 ? 'good' : 'bad'] += 1
     })
     let queryCount = 0
     this.#dnsTimer = setInterval(() => {

@@ -1,22 +1,23 @@
 /**
  * A worker process that runs many real agents, assembled as in `muster register`, and TCP relays between them and the members.
  *
- * During a simulated partition the relays drop all data. No connection survives the partition, as with a firewall that has lost its state.
+ * The message `cut` starts a simulated network partition, and `mend` heals it. During the partition the relays drop all data. No connection
+ * survives it, as with a firewall that has lost its state.
  */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import process from 'node:process'
-import { SILENT } from '../../src/agents/log.ts'
+import { SILENT_LOG } from '../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../src/agents/register/agent.ts'
-import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { createKeyStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
 import { resolveService } from '../../src/agents/register/service.ts'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { type AgentTraffic, type FleetSpec, PER_AGENT, serviceOf } from './spec.ts'
+import { type AgentTraffic, type FleetSpec, INSTANCES_PER_AGENT, serviceOf } from './spec.ts'
 
 /** The number of agents that start concurrently. */
 const START_CONCURRENCY = 4
-const settings = resolveAnnounceOptions({})
+const settings = resolveRegistrationOptions({})
 
 const [spec] = (await once(process, 'message')) as [FleetSpec]
 const sockets = new Set<Socket>()
@@ -47,14 +48,20 @@ async function startAgent(number: number, token: string): Promise<void> {
     ...{ endpoints, tls: { ca: spec.ca }, auth: { token }, lean: true, connectionsMax: 2 * STORE_REQUESTS_MAX },
     hooks: { request: () => void traffic.requests++ },
   })
-  const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
-  const agent = new Agent({ store, settings, log: SILENT, follow: client.followTogether.bind(client), shutdownMs: 0 })
-  for (let at = 0; at < PER_AGENT; at += 1) {
-    const name = `service-${serviceOf(number * PER_AGENT + at, spec.instances)}`
+  const store = createKeyStore(client, requestTimeoutMs(settings.refreshMs))
+  const agent = new Agent({
+    store,
+    settings,
+    log: SILENT_LOG,
+    followDirectories: client.followTogether.bind(client),
+    shutdownMs: 0,
+  })
+  for (let at = 0; at < INSTANCES_PER_AGENT; at += 1) {
+    const name = `service-${serviceOf(number * INSTANCES_PER_AGENT + at, spec.instances)}`
     const host = `10.0.${number >> 8}.${number & 255}`
     agent.add(resolveService({ name, id: `machine-${number}:${at}`, host, port: 8080 + at }, settings.ttl))
   }
-  await agent.settled()
+  await agent.untilStored()
 }
 
 async function startRelay(endpoint: string): Promise<string> {

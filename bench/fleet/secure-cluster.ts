@@ -1,4 +1,4 @@
-/** Starts three members configured for a fleet: client and peer TLS, DNS, and 1 GiB of memory each. */
+/** Starts three members configured for a large fleet of agents: client and peer TLS, DNS, and 1 GiB of memory each. */
 import { freePort } from '../../tests/support/free-port.ts'
 import type { Contender } from '../contenders.ts'
 import { startWithTls, type TlsCluster } from '../tls-cluster.ts'

@@ -1,11 +1,14 @@
-/** The messages between the fleet benchmarks and the worker processes that run their agents. */
+/**
+ * The messages between the fleet benchmarks and the worker processes that run their agents. `cut` starts a simulated network partition,
+ * `mend` heals it, and `report` only requests a reply.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import process from 'node:process'
 
 /** Instances per agent (each of a different service), and instances per service. */
-export const PER_AGENT = 10
-export const PER_SERVICE = 100
+export const INSTANCES_PER_AGENT = 10
+export const INSTANCES_PER_SERVICE = 100
 
 export interface FleetSpec {
   readonly endpoints: readonly string[]
@@ -53,7 +56,7 @@ export async function callWorker<Reply = WorkerReport>(
 }
 
 export function serviceOf(instance: number, instances: number): number {
-  return instance % (instances / PER_SERVICE)
+  return instance % (instances / INSTANCES_PER_SERVICE)
 }
 
 /** A monotonic clock that is the same in all processes. */

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import { createSecureContext } from 'node:tls'
 import { SimulatedAgent } from './agent.ts'
-import { type FleetSpec, type HealthChange, PER_AGENT, type WorkerReport } from './spec.ts'
+import { type FleetSpec, type HealthChange, INSTANCES_PER_AGENT, type WorkerReport } from './spec.ts'
 
 /** The number of agents that start concurrently. */
 const START_CONCURRENCY = 48
@@ -25,13 +25,13 @@ await Promise.all(
 )
 process.on('message', report)
 process.once('message', () =>
-  setInterval(changeOneInstance, 60_000 / (agents.length * PER_AGENT * CHANGE_RATIO_PER_MINUTE)),
+  setInterval(changeOneInstance, 60_000 / (agents.length * INSTANCES_PER_AGENT * CHANGE_RATIO_PER_MINUTE)),
 )
 process.on('disconnect', () => process.exit())
 report()
 
 function report(): void {
-  const lost = agents.flatMap(({ instances }) => instances).reduce((sum, instance) => sum + instance.lost, 0)
+  const lost = agents.flatMap(({ instances }) => instances).reduce((sum, instance) => sum + instance.lostCount, 0)
   process.send?.({
     lost,
     endpoints: agents.map(({ endpoint }) => endpoint),
@@ -40,16 +40,16 @@ function report(): void {
 }
 
 const recoveries: (() => Promise<HealthChange>)[] = []
-const inUse = new Set<object>()
+const unhealthyInstances = new Set<object>()
 
 /** Makes a random instance critical or, once `CRITICAL_MAX` are, lets the oldest critical instance recover. */
 async function changeOneInstance(): Promise<void> {
   if (recoveries.length >= CRITICAL_MAX)
     return void changes.push(await (recoveries.shift() as () => Promise<HealthChange>)())
   const agent = agents[Math.floor(Math.random() * agents.length)]
-  const instance = agent?.instances[Math.floor(Math.random() * PER_AGENT)]
-  if (agent === undefined || instance === undefined || inUse.has(instance)) return
-  inUse.add(instance)
+  const instance = agent?.instances[Math.floor(Math.random() * INSTANCES_PER_AGENT)]
+  if (agent === undefined || instance === undefined || unhealthyInstances.has(instance)) return
+  unhealthyInstances.add(instance)
   changes.push(await agent.toggleHealth(instance))
-  recoveries.push(() => agent.toggleHealth(instance).finally(() => inUse.delete(instance)))
+  recoveries.push(() => agent.toggleHealth(instance).finally(() => unhealthyInstances.delete(instance)))
 }

@@ -11,7 +11,7 @@ import { cpuMicros, residentBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import { getSize, getText } from '../requests.ts'
-import type { BenchRow, BenchSample, Job, JobContext, Metric } from '../row.ts'
+import type { BenchMetric, BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import { median } from '../statistics.ts'
 
 const VALUE_BYTES = 100
@@ -19,14 +19,19 @@ const CONNECTIONS = 64
 /** Writes before the first memory reading, so that the code and buffers that every member needs are not attributed to the keys. */
 const WARM_UP_WRITES = 5000
 /** Time for garbage collection and compaction before each memory reading. */
-const SETTLE_MS = 3000
-const LISTS = 7
+const IDLE_MS = 3000
+const LIST_REPETITIONS = 7
 const RESTART_MS_MAX = 60_000
 const RESTART_POLL_MS = 20
 const MEBIBYTE = 1024 * 1024
 const AT_MOST_ETCD = { of: 'ratio', bound: 'max', limit: 1 } as const
 
-function rowOf(name: string, title: string, metric: Omit<Metric, 'goal' | 'digits'>, ...more: Metric[]): BenchRow {
+function rowOf(
+  name: string,
+  title: string,
+  metric: Omit<BenchMetric, 'goal' | 'digits'>,
+  ...more: BenchMetric[]
+): BenchRow {
   return { name, title, metrics: [{ ...metric, digits: 0, goal: AT_MOST_ETCD }, ...more] }
 }
 
@@ -44,10 +49,10 @@ const ROWS = {
 
 export const bulkJob: Job = { rows: Object.values(ROWS), needsOwnCluster: true, run }
 
-async function run({ cluster, workspace, effort, selectedRows }: JobContext): Promise<readonly BenchSample[]> {
+async function run({ cluster, workspace, workload, selectedRows }: JobContext): Promise<readonly BenchSample[]> {
   const samples: BenchSample[] = []
   const leader = await cluster.leader()
-  const { bulkKeys } = effort
+  const { bulkKeys } = workload
   const fill: LoadSpec = {
     url: leader.clientUrl,
     method: 'PUT',
@@ -60,10 +65,10 @@ async function run({ cluster, workspace, effort, selectedRows }: JobContext): Pr
     operationsMax: bulkKeys,
   }
   await runLoad(workspace, { ...fill, operationsMax: Math.min(WARM_UP_WRITES, bulkKeys) })
-  await sleep(SETTLE_MS)
+  await sleep(IDLE_MS)
   const before = meanResidentBytes(cluster)
   const filled = await runLoad(workspace, fill)
-  await sleep(SETTLE_MS)
+  await sleep(IDLE_MS)
   const growth = (meanResidentBytes(cluster) - before) / MEBIBYTE
   const errors = filled.errors > 0 ? [`${filled.errors} of ${bulkKeys} writes failed`] : []
   if (selectedRows.has('memory')) samples.push({ row: 'memory', values: { growthMebibytes: growth }, errors })
@@ -75,7 +80,7 @@ async function run({ cluster, workspace, effort, selectedRows }: JobContext): Pr
 async function measureList(leader: BenchMember, keys: number): Promise<BenchSample> {
   const errors: string[] = []
   const times: number[] = []
-  for (let round = 0; round < LISTS; round++) {
+  for (let round = 0; round < LIST_REPETITIONS; round++) {
     const begin = performance.now()
     errors.push(...(await listOnce(leader, keys)))
     times.push(performance.now() - begin)

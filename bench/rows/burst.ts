@@ -12,7 +12,7 @@ import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MusterClient } from '../../src/entry/client.ts'
 import { freePort } from '../../tests/support/free-port.ts'
-import { ROOT } from '../contenders.ts'
+import { CHECKOUT_ROOT } from '../contenders.ts'
 import type { BenchSample, Job, JobContext } from '../row.ts'
 import { type Workspace, waitForExit } from '../workspace.ts'
 
@@ -46,7 +46,7 @@ export const burstJob: Job = {
   run: async (context) => [await run(context)],
 }
 
-async function run({ cluster, workspace, effort }: JobContext): Promise<BenchSample> {
+async function run({ cluster, workspace, workload }: JobContext): Promise<BenchSample> {
   const url = (await cluster.leader()).clientUrl
   await using writer = new MusterClient({ endpoints: [url], timeoutMs: CATCH_UP_MS_MAX })
   const values: Record<string, number> = {}
@@ -64,13 +64,13 @@ async function run({ cluster, workspace, effort }: JobContext): Promise<BenchSam
   for (const [name, start] of Object.entries(READERS)) {
     await using reader = await start(url, workspace)
     await timeMarkerChange(reader)
-    for (let written = 0; written < effort.bulkKeys; written += INSTANCES) await moveAll(writer, ++round)
+    for (let written = 0; written < workload.bulkKeys; written += INSTANCES) await changeAllAddresses(writer, ++round)
     values[`${name}Ms`] = await timeMarkerChange(reader)
   }
   return { row: 'burst', values, errors: [] }
 }
 
-async function moveAll(writer: MusterClient, round: number): Promise<void> {
+async function changeAllAddresses(writer: MusterClient, round: number): Promise<void> {
   const changes = Array.from({ length: INSTANCES }, (_, at) => {
     const key = `/services/s${Math.floor(at / 10)}/${at}`
     return { action: 'set', key, value: `10.${round}.${at >> 8}.${at & 255}:80` } as const
@@ -103,7 +103,7 @@ async function dns(url: string, workspace: Workspace): Promise<BurstReader> {
 }
 
 async function render(url: string, workspace: Workspace): Promise<BurstReader> {
-  const folder = workspace.folder('confd')
+  const folder = workspace.createFolder('confd')
   const file = join(folder, 'out')
   for (const name of ['conf.d', 'templates']) mkdirSync(join(folder, name))
   writeFileSync(
@@ -111,29 +111,33 @@ async function render(url: string, workspace: Workspace): Promise<BurstReader> {
     `{{getv "${MARKER_KEY}"}}\n{{range gets "/services/*/*"}}{{.Key}} {{.Value}}\n{{end}}`,
   )
   writeFileSync(join(folder, 'conf.d/a.toml'), `[template]\nsrc = "a.tmpl"\ndest = "${file}"\nkeys = ["/services"]\n`)
-  return { host: () => hostIn(file), ...spawnAgent(workspace, url, ['render', '--confdir', folder]) }
+  return { host: () => readHostFromFile(file), ...spawnAgent(workspace, url, ['render', '--confdir', folder]) }
 }
 
-/** Uses the default wait of `muster render`. The default of `muster env` would add a one-second quiet period. */
+/** Uses the default `--wait` (debounce time) of `muster render`. The default of `muster env` would add a one-second quiet period. */
 async function env(url: string, workspace: Workspace): Promise<BurstReader> {
-  const file = join(workspace.folder('env'), 'out')
+  const file = join(workspace.createFolder('env'), 'out')
   const program = ['sh', '-c', 'echo "$MARK_1" >"$0"; exec sleep 1000', file]
   return {
-    host: () => hostIn(file),
+    host: () => readHostFromFile(file),
     ...spawnAgent(workspace, url, ['env', '--wait', '20ms:1s', '/services', '--', ...program]),
   }
 }
 
-function hostIn(file: string): string | undefined {
+function readHostFromFile(file: string): string | undefined {
   return existsSync(file) ? readFileSync(file, 'utf8').split(':', 1)[0] : undefined
 }
 
 function spawnAgent(workspace: Workspace, url: string, args: readonly string[]): AsyncDisposable {
-  const errorFile = join(workspace.folder('agent'), 'errors')
-  const child = workspace.spawn(process.execPath, [join(ROOT, 'dist/bin/muster.js'), '--endpoints', url, ...args], {
-    output: 'drop',
-    errorFile,
-  })
+  const errorFile = join(workspace.createFolder('agent'), 'errors')
+  const child = workspace.spawn(
+    process.execPath,
+    [join(CHECKOUT_ROOT, 'dist/bin/muster.js'), '--endpoints', url, ...args],
+    {
+      output: 'drop',
+      errorFile,
+    },
+  )
   return {
     async [Symbol.asyncDispose]() {
       child.kill('SIGTERM')

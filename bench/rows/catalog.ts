@@ -12,12 +12,12 @@ import { MusterClient } from '../../src/entry/client.ts'
 import type { BenchSample, Job, JobContext } from '../row.ts'
 import { median } from '../statistics.ts'
 
-const PER_SERVICE = 100
+const INSTANCES_PER_SERVICE = 100
 /** Instances per transaction. */
-const BATCH = 2_000
-const CHANGES = { one: 21, all: 5 } as const
+const BATCH_SIZE = 2_000
+const CHANGE_COUNTS = { wakeOne: 21, wakeAll: 5 } as const
 /** Time for the queries to reach the member and block there. */
-const ARRIVE_MS = 500
+const QUERY_ARRIVAL_MS = 500
 
 export const catalogJob: Job = {
   rows: [
@@ -42,11 +42,12 @@ export const catalogJob: Job = {
   run: async (context) => [await run(context)],
 }
 
-async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
+async function run({ cluster, workload }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
   const follower = (await cluster.followers())[0] ?? leader
   await using writer = new MusterClient({ endpoints: [leader.clientUrl], timeoutMs: 30_000 })
-  for (let written = 0; written < effort.bulkKeys; written += BATCH) await writer.txn({ changes: batchFrom(written) })
+  for (let written = 0; written < workload.bulkKeys; written += BATCH_SIZE)
+    await writer.txn({ changes: batchFrom(written) })
   const pool = new Pool(follower.clientUrl)
   const blockingQuery = async (service: number, index: number): Promise<number> => {
     const path = `/v1/health/service/s${service}?index=${index}`
@@ -58,7 +59,7 @@ async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
   let port = 1_000
   const timeChange = async (service: number, responses: Promise<unknown>): Promise<number> => {
     const fromMs = performance.now()
-    await writer.set(`/services/s${service}/i${service * PER_SERVICE}`, `10.0.0.1:${++port}`)
+    await writer.set(`/services/s${service}/i${service * INSTANCES_PER_SERVICE}`, `10.0.0.1:${++port}`)
     await responses
     return performance.now() - fromMs
   }
@@ -68,12 +69,12 @@ async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
     await blockingQuery(0, 0)
     const firstMs = performance.now() - fromMs
 
-    const services = Math.floor(effort.bulkKeys / PER_SERVICE)
+    const services = Math.floor(workload.bulkKeys / INSTANCES_PER_SERVICE)
     const wakeAllMs: number[] = []
-    for (let round = 0; round < CHANGES.all; round += 1) {
+    for (let round = 0; round < CHANGE_COUNTS.wakeAll; round += 1) {
       const index = await currentIndex()
       const responses = Promise.all(Array.from({ length: services }, () => blockingQuery(0, index)))
-      await sleep(ARRIVE_MS)
+      await sleep(QUERY_ARRIVAL_MS)
       wakeAllMs.push(await timeChange(0, responses))
     }
 
@@ -81,9 +82,9 @@ async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
     const waiting = Array.from({ length: services }, (_, service) => blockingQuery(service, index))
     // Most of these queries fail when the pool is destroyed.
     void Promise.allSettled(waiting)
-    await sleep(ARRIVE_MS)
+    await sleep(QUERY_ARRIVAL_MS)
     const wakeOneMs: number[] = []
-    for (const [service, response] of waiting.slice(0, CHANGES.one).entries())
+    for (const [service, response] of waiting.slice(0, CHANGE_COUNTS.wakeOne).entries())
       wakeOneMs.push(await timeChange(service, response))
     const values = { firstMs, oneMs: median(wakeOneMs), oneWorstMs: Math.max(...wakeOneMs), allMs: median(wakeAllMs) }
     return { row: 'catalog', values, errors: [] }
@@ -93,10 +94,10 @@ async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
 }
 
 function batchFrom(first: number) {
-  return Array.from({ length: BATCH }, (_, step) => {
+  return Array.from({ length: BATCH_SIZE }, (_, step) => {
     const at = first + step
     const [name, id, host] = [
-      `s${Math.floor(at / PER_SERVICE)}`,
+      `s${Math.floor(at / INSTANCES_PER_SERVICE)}`,
       `i${at}`,
       `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`,
     ]

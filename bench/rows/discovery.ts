@@ -7,16 +7,16 @@ import {
   listServices,
   putInstances,
   queryHealth,
-  readAsAllClients,
+  replayReadsOfAllClients,
 } from '../discovery/replays.ts'
-import type { DeploymentJob, DeploymentKind, Metric } from '../row.ts'
+import type { BenchMetric, DeploymentJob, DeploymentKind } from '../row.ts'
 import { ratioGoal } from './requests.ts'
 
 type DiscoveryCase = readonly [
   name: string,
   title: string,
   measure: DeploymentJob['measure'],
-  measures: readonly Metric[],
+  measures: readonly BenchMetric[],
 ]
 
 /** Jobs that share their servers are consecutive. */
@@ -24,7 +24,7 @@ export const discoveryJobs: readonly DeploymentJob[] = [
   ...jobsFor({ api: 'keys', hasTls: false }, [
     ['services', 'list 20 instances', listServices, requestMetrics(2.5, 1)],
     ['instance', 'GET as fetch sends it', getInstances, requestMetrics(1.5)],
-    ['clients', 'GETs and listings of all clients', readAsAllClients, requestMetrics()],
+    ['clients', 'GETs and listings of all clients', replayReadsOfAllClients, requestMetrics()],
     ['routed', 'GET through fastify', getThroughRouter, requestMetrics()],
     ['register', 'PUT as fetch sends it', putInstances, requestMetrics(1.3)],
     ['poll', '500 polling watchers', pollService, perUnitMetrics('event', 0.8)],
@@ -47,12 +47,12 @@ export const discoveryJobs: readonly DeploymentJob[] = [
 function jobsFor(deployment: DeploymentKind, cases: readonly DiscoveryCase[]): readonly DeploymentJob[] {
   return cases.map(([name, title, measure, metrics]) => ({
     rows: [{ name, title, metrics }],
-    site: deployment,
+    deploymentKind: deployment,
     measure,
   }))
 }
 
-function requestMetrics(rateGoal?: number, p99Goal?: number): readonly Metric[] {
+function requestMetrics(rateGoal?: number, p99Goal?: number): readonly BenchMetric[] {
   return [
     { id: 'rate', label: 'operations/s', digits: 0, ...ratioGoal(rateGoal, 'min') },
     { id: 'p99Ms', label: 'p99 ms', digits: 2, ...ratioGoal(p99Goal, 'max') },
@@ -60,7 +60,7 @@ function requestMetrics(rateGoal?: number, p99Goal?: number): readonly Metric[] 
   ]
 }
 
-function perUnitMetrics(unit: string, cpuGoal?: number): readonly Metric[] {
+function perUnitMetrics(unit: string, cpuGoal?: number): readonly BenchMetric[] {
   return [
     { id: 'rate', label: `${unit}s/s`, digits: 0 },
     { id: 'cpuMicros', label: `CPU us/${unit}`, digits: 1, ...ratioGoal(cpuGoal, 'max') },

@@ -10,11 +10,11 @@ import type { BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import { median } from '../statistics.ts'
 
 const KILL_WRITE_INTERVAL_MS = 5
-const TERM_WRITE_INTERVAL_MS = 2
+const SIGTERM_WRITE_INTERVAL_MS = 2
 /** How long the writer runs before the leader is stopped, to open connections and warm up the code. */
 const WARM_UP_MS = 1000
 /** How long the writer continues after writes succeed again, so that a second outage would be detected. */
-const TAIL_MS = 1000
+const AFTER_RECOVERY_MS = 1000
 const OUTAGE_MS_MAX = 20_000
 
 const killRow: BenchRow = {
@@ -51,11 +51,11 @@ export const failoverJobs: readonly Job[] = [
 
 async function repeat(
   row: BenchRow,
-  { cluster, effort }: JobContext,
-  once: (cluster: BenchCluster) => Promise<BenchSample>,
+  { cluster, workload }: JobContext,
+  failOverOnce: (cluster: BenchCluster) => Promise<BenchSample>,
 ): Promise<readonly BenchSample[]> {
   const samples: BenchSample[] = []
-  for (let round = 0; round < effort.failovers; round++) samples.push(await once(cluster))
+  for (let round = 0; round < workload.failovers; round++) samples.push(await failOverOnce(cluster))
   const ids = row.metrics.map((metric) => metric.id)
   const values = ids.map((id) => [id, median(samples.map((sample) => sample.values[id] ?? Number.NaN))] as const)
   return [{ row: row.name, values: Object.fromEntries(values), errors: samples.flatMap((sample) => sample.errors) }]
@@ -68,7 +68,7 @@ async function killOnce(cluster: BenchCluster): Promise<BenchSample> {
   const killedMs = performance.now()
   await cluster.terminate(leader, 'SIGKILL')
   const next = await writer.waitForWrite(killedMs, OUTAGE_MS_MAX)
-  await sleep(TAIL_MS)
+  await sleep(AFTER_RECOVERY_MS)
   await writer.stop()
   cluster.restart(leader)
   await cluster.waitUntilServing()
@@ -89,12 +89,12 @@ async function killOnce(cluster: BenchCluster): Promise<BenchSample> {
 
 async function sigtermOnce(cluster: BenchCluster): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const writer = new OpenLoopWriter(cluster.members, TERM_WRITE_INTERVAL_MS)
+  const writer = new OpenLoopWriter(cluster.members, SIGTERM_WRITE_INTERVAL_MS)
   await sleep(WARM_UP_MS)
   const sigtermMs = performance.now()
   await cluster.terminate(leader, 'SIGTERM')
   const next = await writer.waitForWrite(performance.now(), OUTAGE_MS_MAX)
-  await sleep(TAIL_MS)
+  await sleep(AFTER_RECOVERY_MS)
   await writer.stop()
   cluster.restart(leader)
   await cluster.waitUntilServing()

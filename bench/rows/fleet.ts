@@ -8,37 +8,37 @@
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import type { BenchCluster, BenchMember } from '../cluster.ts'
 import { cpuMicros, peakResidentBytes, residentBytes } from '../cpu.ts'
 import { FleetReaders } from '../fleet/readers.ts'
 import { MEMORY_BYTES, startSecureCluster } from '../fleet/secure-cluster.ts'
-import { callWorker, PER_AGENT, PER_SERVICE, type WorkerReport } from '../fleet/spec.ts'
-import { FLEET_GOAL } from '../options.ts'
-import type { BenchSample, Goal, Job, JobContext, Metric } from '../row.ts'
+import { callWorker, INSTANCES_PER_AGENT, INSTANCES_PER_SERVICE, type WorkerReport } from '../fleet/spec.ts'
+import { FLEET_INSTANCES_GOAL } from '../options.ts'
+import type { BenchMetric, BenchSample, Goal, Job, JobContext } from '../row.ts'
 import { createToken, enableAuth, inBatches } from './tokens.ts'
 
 const WORKERS = 2
 /** The flags that `muster init` sets besides TLS. Its `--enforce-login` is omitted, since it only prevents disabling authentication. */
 const INIT_FLAGS = ['--require-login', '--hold-mass-expiry']
 const USERS = 1000
-const { refreshMs } = resolveAnnounceOptions({})
+const { refreshMs } = resolveRegistrationOptions({})
 /**
  * The length of each phase as a fraction of the whole run. The remainder follows the last restart, so that a lost instance has time to
  * expire.
  */
-const PHASE_FRACTIONS = { settling: 0.05, steady: 0.4, down: 0.02, between: 0.08 } as const
+const PHASE_FRACTIONS = { warmUp: 0.05, steady: 0.4, memberDown: 0.02, betweenRestarts: 0.08 } as const
 /** Time for the readers to receive the last changes. */
-const ARRIVE_MS = 2_000
+const DELIVERY_MS = 2_000
 
 const atMost = (limit: number): { readonly goal: Goal } => ({ goal: { of: 'value', bound: 'max', limit } })
-const SIZE_METRIC: Metric = {
+const SIZE_METRIC: BenchMetric = {
   id: 'instances',
   label: 'instances',
   digits: 0,
-  goal: { of: 'value', bound: 'min', limit: FLEET_GOAL },
+  goal: { of: 'value', bound: 'min', limit: FLEET_INSTANCES_GOAL },
 }
-const STEADY_METRICS: readonly Metric[] = [
+const STEADY_METRICS: readonly BenchMetric[] = [
   { id: 'lost', label: 'instances lost', digits: 0, ...atMost(0) },
   { id: 'cores', label: 'cores of all members', digits: 2, ...atMost(1) },
   { id: 'cpuMicros', label: 'CPU us/instance and renewal', digits: 1 },
@@ -46,7 +46,7 @@ const STEADY_METRICS: readonly Metric[] = [
   { id: 'kbEach', label: 'kB/instance, beyond an empty member', digits: 1 },
   { id: 'peakMib', label: 'peak MiB of a member', digits: 0, ...atMost(MEMORY_BYTES / 2 ** 20) },
 ]
-const RESTART_METRICS: readonly Metric[] = [
+const RESTART_METRICS: readonly BenchMetric[] = [
   { id: 'restartsP99Ms', label: 'the same p99 during restarts', digits: 0 },
   { id: 'busiestShare', label: 'share of agents at the busiest member', digits: 2, ...atMost(0.4) },
 ]
@@ -60,37 +60,37 @@ export const fleetJobs: readonly Job[] = [
   jobOf('fleet10k', '10,000 instances', 10_000, STEADY_METRICS),
 ]
 
-function jobOf(name: string, title: string, instancesMax: number, metrics: readonly Metric[]): Job {
+function jobOf(name: string, title: string, instancesMax: number, metrics: readonly BenchMetric[]): Job {
   const run = async (context: JobContext): Promise<readonly BenchSample[]> => {
     if (context.cluster.contender.label === 'etcd') return [{ row: name, values: {}, errors: [], isSkipped: true }]
-    const instances = Math.min(instancesMax, context.effort.fleetInstances)
+    const instances = Math.min(instancesMax, context.workload.fleetInstances)
     return [{ row: name, ...(await measure(context, instances, metrics !== STEADY_METRICS)) }]
   }
   return { rows: [{ name, title, metrics }], needsOwnCluster: true, run }
 }
 
 async function measure(
-  { cluster: unusedCluster, workspace, effort }: JobContext,
+  { cluster: unusedCluster, workspace, workload }: JobContext,
   instances: number,
-  restarts: boolean,
+  withRestarts: boolean,
 ): Promise<Omit<BenchSample, 'row'>> {
   await unusedCluster.stop()
   await using stack = new AsyncDisposableStack()
-  const { cluster, dnsPorts, ...access } = await startSecureCluster(
+  const { cluster, dnsPorts, ...connection } = await startSecureCluster(
     unusedCluster.contender,
     workspace,
     () => INIT_FLAGS,
   )
   stack.defer(() => cluster.stop())
   const emptyBytes = Math.min(...cluster.pids.map(residentBytes))
-  const users = Array.from({ length: instances / PER_AGENT }, (_, at) => `team-${at % USERS}`)
+  const users = Array.from({ length: instances / INSTANCES_PER_AGENT }, (_, at) => `team-${at % USERS}`)
   const root = stack.use(await enableAuth(cluster, [...new Set(users)], '/services/*'))
   cluster.token = await createToken(root, 'root')
   const tokens = await inBatches(users, (user) => createToken(root, user))
   const workers = Array.from({ length: WORKERS }, () =>
     workspace.spawn(process.execPath, [join(import.meta.dirname, '../fleet/worker.ts')], {
       output: 'drop',
-      channel: true,
+      hasIpc: true,
     }),
   )
   stack.defer(() => workers.forEach((worker) => void worker.kill('SIGKILL')))
@@ -98,25 +98,27 @@ async function measure(
   await Promise.all(
     workers.map((worker, at) =>
       callWorker(worker, {
-        ...access,
+        ...connection,
         instances,
         first: at * agentsPerWorker,
         tokens: tokens.slice(at * agentsPerWorker, (at + 1) * agentsPerWorker),
       }),
     ),
   )
-  const readers = stack.use(new FleetReaders(access, tokens[0] as string, dnsPorts, instances / PER_SERVICE))
-  const reports = (): Promise<readonly WorkerReport[]> =>
+  const readers = stack.use(
+    new FleetReaders(connection, tokens[0] as string, dnsPorts, instances / INSTANCES_PER_SERVICE),
+  )
+  const collectReports = (): Promise<readonly WorkerReport[]> =>
     Promise.all(workers.map((worker) => callWorker(worker, 'report')))
-  const waitFraction = (fraction: number): Promise<void> => sleep(fraction * effort.fleetSeconds * 1000)
+  const waitFraction = (fraction: number): Promise<void> => sleep(fraction * workload.fleetSeconds * 1000)
   const p99Of = async (all: readonly WorkerReport[]): Promise<number> => {
-    await sleep(ARRIVE_MS)
+    await sleep(DELIVERY_MS)
     const delays = all.flatMap(({ changes }) => changes).map((change) => readers.delayMsOf(change))
     return delays.sort((a, b) => a - b)[Math.floor(delays.length * 0.99)] ?? Number.NaN
   }
-  await reports()
-  await waitFraction(PHASE_FRACTIONS.settling)
-  await reports()
+  await collectReports()
+  await waitFraction(PHASE_FRACTIONS.warmUp)
+  await collectReports()
 
   const [fromMs, cpuBefore] = [performance.now(), cpuMicros(cluster.pids)]
   await waitFraction(PHASE_FRACTIONS.steady)
@@ -126,20 +128,20 @@ async function measure(
     cores,
     cpuMicros: (cores * refreshMs * 1000) / instances,
     kbEach: (Math.max(...cluster.pids.map(peakResidentBytes)) - emptyBytes) / 1000 / instances,
-    p99Ms: await p99Of(await reports()),
+    p99Ms: await p99Of(await collectReports()),
   }
-  const peaks = restarts ? await restartAll(cluster, waitFraction) : []
-  if (restarts) await sleep(Math.max(0, fromMs + effort.fleetSeconds * 1000 - performance.now()))
+  const peaks = withRestarts ? await restartAll(cluster, waitFraction) : []
+  if (withRestarts) await sleep(Math.max(0, fromMs + workload.fleetSeconds * 1000 - performance.now()))
 
-  const last = await reports()
-  if (restarts) Object.assign(values, { restartsP99Ms: await p99Of(last), busiestShare: busiestShareOf(last) })
+  const last = await collectReports()
+  if (withRestarts) Object.assign(values, { restartsP99Ms: await p99Of(last), busiestShare: busiestShareOf(last) })
   const { expireCount } = JSON.parse((await root.request('GET', '/v2/stats/store')).text)
   values['lost'] = Math.max(
     expireCount,
     last.reduce((sum, { lost }) => sum + lost, 0),
   )
   values['peakMib'] = Math.max(...peaks, ...cluster.pids.map(peakResidentBytes)) / 2 ** 20
-  const { good, bad } = readers.dns
+  const { good, bad } = readers.dnsResponses
   const errors = readers.haveAllResponded ? [] : ['a blocking query was never answered']
   if (good === 0 || bad > 0) errors.push(`${bad} of ${good + bad} DNS answers had no address`)
   return { values, errors }
@@ -151,18 +153,18 @@ async function restartAll(cluster: BenchCluster, waitFraction: (fraction: number
   const restart = async (member: BenchMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> => {
     peaks.push(peakResidentBytes(member.pid))
     await cluster.terminate(member, signal)
-    await waitFraction(PHASE_FRACTIONS.down)
+    await waitFraction(PHASE_FRACTIONS.memberDown)
     cluster.restart(member)
     await cluster.waitUntilServing()
-    await waitFraction(PHASE_FRACTIONS.between)
+    await waitFraction(PHASE_FRACTIONS.betweenRestarts)
   }
   await restart(await cluster.leader(), 'SIGKILL')
   for (const member of cluster.members) await restart(member, 'SIGTERM')
   return peaks
 }
 
-function busiestShareOf(reports: readonly WorkerReport[]): number {
-  const all = reports.flatMap(({ endpoints }) => endpoints)
+function busiestShareOf(collectReports: readonly WorkerReport[]): number {
+  const all = collectReports.flatMap(({ endpoints }) => endpoints)
   return (
     Math.max(
       ...Map.groupBy(all, String)

@@ -2,27 +2,28 @@
  * Measures recovery after a fleet of real agents is partitioned from the cluster for longer than its TTL. Each member is limited to twice
  * the CPU that it needed for the fleet before.
  *
- * In `recovery` all instances expire. In `recoveryHeld` the members hold the mass expiry, as members set up by `muster init` do.
+ * In `recovery` all instances expire. In `recoveryHeld` the members run with `--hold-mass-expiry`, which `muster init` sets. They then keep
+ * the instances listed as unconfirmed when a whole service stops renewing.
  */
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import type { MusterClient } from '../../src/client/client.ts'
 import { cpuMicros } from '../cpu.ts'
 import { limitCpu } from '../fleet/cpu-quota.ts'
 import { startSecureCluster } from '../fleet/secure-cluster.ts'
-import { type AgentTraffic, callWorker, PER_AGENT, PER_SERVICE } from '../fleet/spec.ts'
-import type { BenchSample, Job, JobContext, Metric } from '../row.ts'
+import { type AgentTraffic, callWorker, INSTANCES_PER_AGENT, INSTANCES_PER_SERVICE } from '../fleet/spec.ts'
+import type { BenchMetric, BenchSample, Job, JobContext } from '../row.ts'
 import { createToken, enableAuth, inBatches } from './tokens.ts'
 
 const INSTANCES = 2_000
-const { ttl, refreshMs } = resolveAnnounceOptions({})
+const { ttl, refreshMs } = resolveRegistrationOptions({})
 const PARTITION_MS = ttl * 1000 + refreshMs
 const RECOVERY_MS_MAX = 120_000
 const POLL_INTERVAL_MS = 1_000
 
-const METRICS: readonly Metric[] = [
+const METRICS: readonly BenchMetric[] = [
   { id: 'cores', label: 'cores that all members may use', digits: 2 },
   { id: 'backSeconds', label: 'seconds until all are back', digits: 0, goal: { of: 'value', bound: 'max', limit: 30 } },
   { id: 'connections', label: 'new connections of an agent', digits: 1 },
@@ -35,26 +36,28 @@ export const recoveryJobs: readonly Job[] = [
   jobOf('recoveryHeld', 'a fleet that was held comes back', true),
 ]
 
-function jobOf(name: string, title: string, holds: boolean): Job {
-  const run = async (context: JobContext): Promise<BenchSample[]> => [{ row: name, ...(await measure(context, holds)) }]
+function jobOf(name: string, title: string, holdsMassExpiry: boolean): Job {
+  const run = async (context: JobContext): Promise<BenchSample[]> => [
+    { row: name, ...(await measure(context, holdsMassExpiry)) },
+  ]
   return { rows: [{ name, title, metrics: METRICS }], needsOwnCluster: true, isThisCheckoutOnly: true, run }
 }
 
 async function measure(
   { cluster: unusedCluster, workspace }: JobContext,
-  holds: boolean,
+  holdsMassExpiry: boolean,
 ): Promise<Omit<BenchSample, 'row'>> {
   await unusedCluster.stop()
   await using stack = new AsyncDisposableStack()
   // Advertise only the plain URL. Agents that learned a member's https URL would bypass the relays and the partition.
-  const flags = (url: string): string[] => [`--hold-mass-expiry=${holds}`, `--advertise-client-urls=${url}`]
+  const flags = (url: string): string[] => [`--hold-mass-expiry=${holdsMassExpiry}`, `--advertise-client-urls=${url}`]
   const { cluster, endpoints, ca } = await startSecureCluster(unusedCluster.contender, workspace, flags)
   stack.defer(() => cluster.stop())
-  const users = Array.from({ length: INSTANCES / PER_AGENT }, (_, at) => `team-${at}`)
+  const users = Array.from({ length: INSTANCES / INSTANCES_PER_AGENT }, (_, at) => `team-${at}`)
   const root = stack.use(await enableAuth(cluster, users, '/services/*'))
   const tokens = await inBatches(users, (user) => createToken(root, user))
   const file = join(import.meta.dirname, '../fleet/real-worker.ts')
-  const worker = workspace.spawn(process.execPath, [file], { output: 'drop', channel: true })
+  const worker = workspace.spawn(process.execPath, [file], { output: 'drop', hasIpc: true })
   stack.defer(() => void worker.kill('SIGKILL'))
   await callWorker(worker, { endpoints, ca, instances: INSTANCES, first: 0, tokens })
   await sleep(refreshMs)
@@ -89,9 +92,9 @@ async function measure(
 /** Polls one service at a time, because listings also use the members' limited CPU. */
 async function waitForRecovery(root: MusterClient, deadlineMs: number): Promise<number[]> {
   const all: number[] = []
-  for (let service = 0; service < INSTANCES / PER_SERVICE; ) {
+  for (let service = 0; service < INSTANCES / INSTANCES_PER_SERVICE; ) {
     const renewed = await listRenewed(root, service).catch(() => [])
-    if (renewed.length < PER_SERVICE && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS)
+    if (renewed.length < INSTANCES_PER_SERVICE && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS)
     else {
       all.push(...renewed)
       service += 1
@@ -100,7 +103,7 @@ async function waitForRecovery(root: MusterClient, deadlineMs: number): Promise<
   return all
 }
 
-/** @returns The `createdIndex` of each address of the service that is not being held. A held address has a longer TTL. */
+/** @returns The `createdIndex` of each renewed address of the service. An address that `--hold-mass-expiry` keeps listed has a longer TTL. */
 async function listRenewed(root: MusterClient, service: number): Promise<number[]> {
   const { nodes = [] } = (await root.get(`/services/service-${service}`)).node
   return nodes.filter((node) => (node.ttl ?? 0) <= ttl).map(({ createdIndex = 0 }) => createdIndex)

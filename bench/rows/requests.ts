@@ -7,13 +7,13 @@ import { cpuMicros, writtenBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import { formOf, randomValue } from '../requests.ts'
-import type { BenchRow, BenchSample, Goal, Job, JobContext, Metric } from '../row.ts'
+import type { BenchMetric, BenchRow, BenchSample, Goal, Job, JobContext } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
 const VALUE_BYTES = 256
 const KEYS = 10_000
 /** The number of keys for long values. With `KEYS` keys they would take a third of a gigabyte. */
-const FEW_KEYS = 1000
+const LONG_VALUE_KEYS = 1000
 /** Longer than any benchmark runs. */
 const TTL_SECONDS = 3600
 
@@ -22,9 +22,9 @@ interface RequestCase {
   readonly title: string
   readonly method: LoadSpec['method']
   readonly connections: number
-  readonly at: 'leader' | 'follower'
+  readonly target: 'leader' | 'follower'
   readonly query: string
-  readonly load?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes' | 'form'>>
+  readonly loadOverrides?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes' | 'form'>>
   readonly goals: Readonly<Partial<Record<'rate' | 'cpu' | 'p50' | 'p99' | 'written', number>>>
 }
 
@@ -34,7 +34,7 @@ const PUT_64: RequestCase = {
   title: 'PUT, 64 connections',
   method: 'PUT',
   connections: 64,
-  at: 'leader',
+  target: 'leader',
   query: '',
   goals: { rate: 2, p99: 1, cpu: HALF },
 }
@@ -42,8 +42,8 @@ const REFRESH_64: RequestCase = {
   ...PUT_64,
   name: 'refresh64',
   title: 'TTL refresh through a follower, 64',
-  at: 'follower',
-  load: { form: `ttl=${TTL_SECONDS}&refresh=true&prevExist=true` },
+  target: 'follower',
+  loadOverrides: { form: `ttl=${TTL_SECONDS}&refresh=true&prevExist=true` },
   goals: { rate: 2 },
 }
 const CASES: readonly RequestCase[] = [
@@ -53,7 +53,7 @@ const CASES: readonly RequestCase[] = [
     title: 'PUT, 256 connections',
     method: 'PUT',
     connections: 256,
-    at: 'leader',
+    target: 'leader',
     query: '',
     goals: { rate: 2, cpu: HALF },
   },
@@ -62,7 +62,7 @@ const CASES: readonly RequestCase[] = [
     title: 'PUT, 1 connection',
     method: 'PUT',
     connections: 1,
-    at: 'leader',
+    target: 'leader',
     query: '',
     goals: { p50: 0.8, p99: 1, cpu: HALF },
   },
@@ -71,7 +71,7 @@ const CASES: readonly RequestCase[] = [
     title: 'PUT through a follower, 64',
     method: 'PUT',
     connections: 64,
-    at: 'follower',
+    target: 'follower',
     query: '',
     goals: { rate: 2 },
   },
@@ -82,7 +82,7 @@ const CASES: readonly RequestCase[] = [
     title: 'GET, 64 connections',
     method: 'GET',
     connections: 64,
-    at: 'leader',
+    target: 'leader',
     query: '',
     goals: { rate: 1.5, cpu: 0.6 },
   },
@@ -91,7 +91,7 @@ const CASES: readonly RequestCase[] = [
     title: 'GET, 256 connections',
     method: 'GET',
     connections: 256,
-    at: 'leader',
+    target: 'leader',
     query: '',
     goals: { rate: 1.5, cpu: 0.6 },
   },
@@ -100,9 +100,9 @@ const CASES: readonly RequestCase[] = [
     title: 'GET, a new connection each, 64',
     method: 'GET',
     connections: 64,
-    at: 'leader',
+    target: 'leader',
     query: '',
-    load: { closes: true },
+    loadOverrides: { closes: true },
     goals: { rate: 1 },
   },
   {
@@ -110,7 +110,7 @@ const CASES: readonly RequestCase[] = [
     title: '9 GETs to a PUT, 64',
     method: 'mixed',
     connections: 64,
-    at: 'leader',
+    target: 'leader',
     query: '',
     goals: { rate: 1.5, p99: 0.8 },
   },
@@ -119,7 +119,7 @@ const CASES: readonly RequestCase[] = [
     title: 'GET quorum=true, 64',
     method: 'GET',
     connections: 64,
-    at: 'leader',
+    target: 'leader',
     query: '?quorum=true',
     goals: { rate: 3 },
   },
@@ -130,14 +130,14 @@ const LONG_VALUE_CASES: readonly RequestCase[] = [
     ...PUT_64,
     name: 'put4k',
     title: 'PUT of 4 KiB, 64',
-    load: { valueBytes: 4096, keys: FEW_KEYS },
+    loadOverrides: { valueBytes: 4096, keys: LONG_VALUE_KEYS },
     goals: { rate: 1.5, p99: 1, written: 4 },
   },
   {
     ...PUT_64,
     name: 'put4knew',
     title: 'PUT of 4 KiB to new keys, 64',
-    load: { valueBytes: 4096, keys: 0 },
+    loadOverrides: { valueBytes: 4096, keys: 0 },
     goals: { written: 4 },
   },
   {
@@ -145,7 +145,7 @@ const LONG_VALUE_CASES: readonly RequestCase[] = [
     name: 'put32k',
     title: 'PUT of 32 KiB, 16',
     connections: 16,
-    load: { valueBytes: 32_768, keys: FEW_KEYS },
+    loadOverrides: { valueBytes: 32_768, keys: LONG_VALUE_KEYS },
     goals: { rate: 1, p99: 2 },
   },
 ]
@@ -154,7 +154,7 @@ const LONG_VALUE_CASES: readonly RequestCase[] = [
 export const longValueJobs: readonly Job[] = LONG_VALUE_CASES.map((requestCase) => ({
   ...jobOf(requestCase, true),
   async run(context) {
-    await warmUpCluster(context.cluster, context.workspace, context.effort.settleSeconds)
+    await warmUpCluster(context.cluster, context.workspace, context.workload.clusterWarmUpSeconds)
     return [await run(requestCase, context)]
   },
 }))
@@ -163,7 +163,7 @@ export const longValueJobs: readonly Job[] = LONG_VALUE_CASES.map((requestCase) 
 export const requestJobs: readonly Job[] = CASES.map((requestCase) => jobOf(requestCase, false))
 
 /** Measures the first seconds of a cluster, while V8 is still compiling and the heap is still growing. */
-export const freshJob: Job = jobOf(
+export const coldStartJob: Job = jobOf(
   { ...PUT_64, name: 'putfresh64', title: 'PUT just after the start, 64', goals: {} },
   true,
 )
@@ -178,17 +178,27 @@ function jobOf(requestCase: RequestCase, needsOwnCluster: boolean): Job {
   return { rows: [row], needsOwnCluster, run: async (context) => [await run(requestCase, context)] }
 }
 
-function specOf({ method, connections, query, load }: RequestCase, url: string, seconds: number): LoadSpec {
-  return { url, method, connections, query, seconds, keys: KEYS, layout: 'flat', valueBytes: VALUE_BYTES, ...load }
+function specOf({ method, connections, query, loadOverrides }: RequestCase, url: string, seconds: number): LoadSpec {
+  return {
+    url,
+    method,
+    connections,
+    query,
+    seconds,
+    keys: KEYS,
+    layout: 'flat',
+    valueBytes: VALUE_BYTES,
+    ...loadOverrides,
+  }
 }
 
-async function run(requestCase: RequestCase, { cluster, workspace, effort }: JobContext): Promise<BenchSample> {
+async function run(requestCase: RequestCase, { cluster, workspace, workload }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const target = requestCase.at === 'leader' ? leader : (await cluster.followers())[0]
+  const target = requestCase.target === 'leader' ? leader : (await cluster.followers())[0]
   if (target === undefined) throw new Error('the cluster has no follower')
-  const spec = specOf(requestCase, target.clientUrl, effort.seconds)
+  const spec = specOf(requestCase, target.clientUrl, workload.seconds)
   if (requestCase.method !== 'PUT' || spec.form !== undefined) await fillKeys(workspace, spec)
-  await runLoad(workspace, { ...spec, seconds: effort.warmUpSeconds })
+  await runLoad(workspace, { ...spec, seconds: workload.warmUpSeconds })
   const before = cpuMicros(cluster.pids)
   const leaderBefore = cpuMicros([leader.pid])
   const writtenBefore = writtenBytes(leader.pid)
@@ -221,8 +231,8 @@ async function fillKeys(workspace: Workspace, { url, keys, form }: LoadSpec): Pr
   await runLoad(workspace, form === undefined ? spec : { ...spec, form: formOf(randomValue(VALUE_BYTES), TTL_SECONDS) })
 }
 
-function metricsOf({ goals, load }: RequestCase): readonly Metric[] {
-  const written: Metric = {
+function metricsOf({ goals, loadOverrides }: RequestCase): readonly BenchMetric[] {
+  const written: BenchMetric = {
     id: 'writtenShare',
     label: 'bytes written/byte',
     digits: 2,
@@ -235,11 +245,11 @@ function metricsOf({ goals, load }: RequestCase): readonly Metric[] {
     { id: 'p999Ms', label: 'p99.9 ms', digits: 2 },
     { id: 'cpuMicros', label: 'CPU us/operation', digits: 1, ...ratioGoal(goals.cpu, 'max') },
     { id: 'leaderCpuMicros', label: 'of which the leader', digits: 1 },
-    ...(load?.valueBytes === undefined ? [] : [written]),
+    ...(loadOverrides?.valueBytes === undefined ? [] : [written]),
   ]
 }
 
-/** A goal for the ratio, to be spread into a `Metric`. */
+/** A goal for the ratio, to be spread into a `BenchMetric`. */
 export function ratioGoal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
   return limit === undefined ? {} : { goal: { of: 'ratio', bound, limit } }
 }

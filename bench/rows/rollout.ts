@@ -1,6 +1,6 @@
 /**
- * Measures the cost of one rollout per participant, with a small group and with one four times as large. The participants run the real
- * rollout code in one process, without child programs.
+ * Measures the cost of one configuration rollout per participant (a "copy" in the output), with a small group and with one four times as
+ * large. The participants run the real rollout code in one process, without child programs.
  */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
@@ -16,7 +16,7 @@ import { MusterClient } from '../../src/client/client.ts'
 import type { BenchCluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
 import { randomValue } from '../requests.ts'
-import type { Job, Metric } from '../row.ts'
+import type { BenchMetric, Job } from '../row.ts'
 
 const PARTICIPANTS_MAX = 1000
 const ROLLOUTS = 3
@@ -25,7 +25,7 @@ const noop = (): void => {}
 const SILENT_LOG = { debug: noop, info: noop, warn: noop, error: noop }
 
 /** The value is 1 if the total cost is linear in the number of participants, and 4 if it is quadratic. */
-const growthMetric = (id: string, what: string): Metric => ({
+const growthMetric = (id: string, what: string): BenchMetric => ({
   id,
   label: `${what} per copy, against a quarter of the copies`,
   digits: 2,
@@ -48,13 +48,17 @@ export const rolloutJob: Job = {
   ],
   needsOwnCluster: true,
   isThisCheckoutOnly: true,
-  async run({ cluster, effort }) {
-    const count = Math.min(PARTICIPANTS_MAX, effort.watchers)
+  async run({ cluster, workload }) {
+    const count = Math.min(PARTICIPANTS_MAX, workload.watchers)
     // Measure the large group first, so that the warm-up cost does not fall on the small one.
-    const many = await measureCost(cluster, count)
-    const few = await measureCost(cluster, Math.ceil(count / 4))
-    const growth = { cpuGrowth: many.cpu / few.cpu, ownGrowth: many.own / few.own, bytesGrowth: many.bytes / few.bytes }
-    return [{ row: 'rollout', values: { cpuMicros: many.cpu, bytes: many.bytes, ...growth }, errors: [] }]
+    const largeGroup = await measureCost(cluster, count)
+    const smallGroup = await measureCost(cluster, Math.ceil(count / 4))
+    const growth = {
+      cpuGrowth: largeGroup.cpu / smallGroup.cpu,
+      ownGrowth: largeGroup.own / smallGroup.own,
+      bytesGrowth: largeGroup.bytes / smallGroup.bytes,
+    }
+    return [{ row: 'rollout', values: { cpuMicros: largeGroup.cpu, bytes: largeGroup.bytes, ...growth }, errors: [] }]
   },
 }
 
@@ -69,7 +73,7 @@ async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu:
   const group = `copies${count}`
   const prefix = `/${group}`
   let refreshes = 0
-  const user = { problem: undefined, lastGood: { trust: noop }, refresh: async () => void refreshes++ }
+  const consumer = { problem: undefined, lastGood: { setTrusted: noop }, refresh: async () => void refreshes++ }
   const signal = AbortSignal.timeout(WAIT_MS_MAX)
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
@@ -77,11 +81,11 @@ async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu:
       one.close(),
     )
     const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
-    const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: SILENT_LOG }
+    const options = { ...times, client: own, group, name: `copy${at}`, batchFraction: 0.25, live: [], log: SILENT_LOG }
     await follower.follow(new Set([prefix]))
     stack
       .adopt(new RolloutGroup({ ...options, supervisor: new Supervisor() }), (one) => one.close())
-      .stage(follower, [prefix], user)
+      .attach(follower, [prefix], consumer)
     while (refreshes < at - 50) await sleep(10, undefined, { signal })
   }
   while (refreshes < count) await sleep(10, undefined, { signal })
@@ -89,7 +93,7 @@ async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu:
     const { index } = await client.set(`${prefix}/value`, `${version} ${randomValue(256)}`)
     const { kind } = await awaitOutcome(
       client,
-      { prefix, keys: [`${prefix}/value`], span: { first: index, last: index } },
+      { prefix, keys: [`${prefix}/value`], indexRange: { first: index, last: index } },
       { group, signal, onStatus: noop },
     )
     if (kind !== 'done' || refreshes !== (version + 1) * count)

@@ -14,13 +14,14 @@ import { randomValue } from '../requests.ts'
 import type { BenchSample, Job, JobContext } from '../row.ts'
 import { waitForExit } from '../workspace.ts'
 
-const COMMANDS = join(import.meta.dirname, '../../dist/bin')
-const SERVER = "http.createServer((_, response) => response.end()).listen(process.env.MUSTER_SERVICE_PORT, '127.0.0.1')"
+const BIN_DIR = join(import.meta.dirname, '../../dist/bin')
+const SERVER_SCRIPT =
+  "http.createServer((_, response) => response.end()).listen(process.env.MUSTER_SERVICE_PORT, '127.0.0.1')"
 /**
  * The first instance runs its health check forty times as often as the others, which simulates half an hour of heap growth. Its CPU time is
  * not counted.
  */
-const AGING = { interval: '25ms', seconds: 45 } as const
+const ACCELERATED_CHECK = { interval: '25ms', seconds: 45 } as const
 
 export const supervisorJob: Job = {
   rows: [
@@ -39,19 +40,19 @@ export const supervisorJob: Job = {
   run,
 }
 
-async function run({ workspace, effort }: JobContext): Promise<readonly BenchSample[]> {
+async function run({ workspace, workload }: JobContext): Promise<readonly BenchSample[]> {
   await using stack = new AsyncDisposableStack()
-  const folder = workspace.folder('run')
+  const folder = workspace.createFolder('run')
   const env = { MUSTER_CONNECTION: join(folder, 'admin/connection.json') }
   const muster = (line: string): string =>
-    execFileSync(process.execPath, [join(COMMANDS, 'muster.js'), ...line.split(' ')], {
+    execFileSync(process.execPath, [join(BIN_DIR, 'muster.js'), ...line.split(' ')], {
       cwd: folder,
       env,
       encoding: 'utf8',
       stdio: 'pipe',
     })
   const start = (command: string, ...args: string[]): number => {
-    const child = workspace.spawn(process.execPath, [join(COMMANDS, command), ...args], {
+    const child = workspace.spawn(process.execPath, [join(BIN_DIR, command), ...args], {
       output: 'drop',
       errorFile: join(folder, 'log'),
     })
@@ -72,7 +73,7 @@ async function run({ workspace, effort }: JobContext): Promise<readonly BenchSam
   await eventually('the cluster', () => muster('service add shop --out login.json'))
   apply('--yes')
   const pids = ports.slice(6).map((port, at) => {
-    const line = `run shop --host 127.0.0.1 --port ${port} --check /health --check-interval ${at === 0 ? AGING.interval : '1s'} --linger 0s --settle 1s --`
+    const line = `run shop --host 127.0.0.1 --port ${port} --check /health --check-interval ${at === 0 ? ACCELERATED_CHECK.interval : '1s'} --linger 0s --settle 1s --`
     return start(
       'muster.js',
       '--connection',
@@ -80,13 +81,13 @@ async function run({ workspace, effort }: JobContext): Promise<readonly BenchSam
       ...line.split(' '),
       process.execPath,
       '-e',
-      SERVER,
+      SERVER_SCRIPT,
     )
   })
   await eventually('three copies', () => muster('rollout status').includes('3 of 3'))
   apply('--yes --wait')
 
-  const seconds = Math.max(AGING.seconds, effort.seconds)
+  const seconds = Math.max(ACCELERATED_CHECK.seconds, workload.seconds)
   const before = pids.map((pid) => cpuMicros([pid]))
   const peak = { privateMiB: 0, connections: 0 }
   for (let second = 0; second < seconds; second += 1) {

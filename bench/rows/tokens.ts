@@ -1,25 +1,32 @@
 /**
- * Measures the cost of a request with a token relative to a guest's, and whether a fleet with one token per client survives a restart of
- * all members.
+ * Measures the cost of a request with a token relative to one without a login (a guest's), and whether 5,000 clients with one token each
+ * survive a restart of all members.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SILENT } from '../../src/agents/log.ts'
-import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
-import { Heartbeat } from '../../src/agents/register/heartbeat.ts'
+import { SILENT_LOG } from '../../src/agents/log.ts'
+import { createKeyStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { SharedHeartbeat } from '../../src/agents/register/heartbeat.ts'
 import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
 import { resolveService } from '../../src/agents/register/service.ts'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import type { BenchCluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
 import type { Job } from '../row.ts'
-import { BUSY_CONNECTIONS, cpuRatioMetric, measureCpuPerOperation, NO_VALUE, PUTS, putLoad } from './transactions.ts'
+import {
+  BUSY_CONNECTIONS,
+  cpuRatioMetric,
+  measureCpuPerOperation,
+  NO_VALUE,
+  PUT_SPEC,
+  putLoad,
+} from './transactions.ts'
 
 const CLIENTS = 5000
-const SETTINGS = resolveAnnounceOptions({})
+const SETTINGS = resolveRegistrationOptions({})
 const BATCH_SIZE = 100
 
 export const tokenJob: Job = {
@@ -32,16 +39,16 @@ export const tokenJob: Job = {
   ],
   needsOwnCluster: true,
   isThisCheckoutOnly: true,
-  async run({ cluster, workspace, effort }) {
+  async run({ cluster, workspace, workload }) {
     await using root = await enableAuth(cluster, ['bench'], '/bench/*')
     const authorization = `Bearer ${await createToken(root, 'bench')}`
     // Write every key first. Random PUTs may miss a key, and a GET of that key would fail.
-    await putLoad(cluster, workspace, BUSY_CONNECTIONS, { operationsMax: PUTS.keys }).runFor(0)
+    await putLoad(cluster, workspace, BUSY_CONNECTIONS, { operationsMax: PUT_SPEC.keys }).runFor(0)
     const cpuRatioFor = async (method: 'PUT' | 'GET'): Promise<number> => {
       const loads = [{ method, authorization }, { method }].map((spec) =>
         putLoad(cluster, workspace, BUSY_CONNECTIONS, spec),
       )
-      const [withToken = NO_VALUE, guest = NO_VALUE] = await measureCpuPerOperation(loads, effort)
+      const [withToken = NO_VALUE, guest = NO_VALUE] = await measureCpuPerOperation(loads, workload)
       return withToken / guest
     }
     return [
@@ -64,28 +71,29 @@ export const tokenRestartJob: Job = {
   ],
   needsOwnCluster: true,
   isThisCheckoutOnly: true,
-  async run({ cluster, effort }) {
-    const users = Array.from({ length: Math.min(CLIENTS, 5 * effort.watchers) }, (_, at) => `client${at}`)
+  async run({ cluster, workload }) {
+    const users = Array.from({ length: Math.min(CLIENTS, 5 * workload.watchers) }, (_, at) => `client${at}`)
     await using root = await enableAuth(cluster, users, '/services/*')
     const cleanups: (() => Promise<void>)[] = []
     await using stack = new AsyncDisposableStack()
     stack.defer(async () => void (await Promise.all(cleanups.map((cleanup) => cleanup()))))
-    // Runs only an agent's heartbeat on one connection, without the watch on drains. 5,000 complete agents do not fit in one process.
+    // Runs only an agent's heartbeat on one connection, without the watch on drain markers. 5,000 complete agents do not fit in one
+    // process.
     const register = async ([id, token]: readonly [string, string]): Promise<void> => {
       const client = new MusterClient({ endpoints: root.endpoints, connectionsMax: 1, auth: { token } })
-      const store = clientStore(client, requestTimeoutMs(SETTINGS.refreshMs))
+      const store = createKeyStore(client, requestTimeoutMs(SETTINGS.refreshMs))
       const registration = new Registration({
         store,
         settings: SETTINGS,
-        storeGate: new Semaphore(1),
-        heartbeat: new Heartbeat(store, SETTINGS.refreshMs),
-        outages: new OutageLog(SILENT),
-        log: SILENT,
+        storeSemaphore: new Semaphore(1),
+        heartbeat: new SharedHeartbeat(store, SETTINGS.refreshMs),
+        outageLog: new OutageLog(SILENT_LOG),
+        log: SILENT_LOG,
       })
       cleanups.push(() => registration.close(false, 0).then(() => client.close()))
       const { instance } = resolveService({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, SETTINGS.ttl)
       registration.setDesired({ ...instance, status: 'passing', since: new Date().toISOString() })
-      await registration.settled()
+      await registration.untilStored()
     }
     await inBatches(await inBatches(users, async (id) => [id, await createToken(root, id)] as const), register)
 

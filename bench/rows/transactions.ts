@@ -6,15 +6,15 @@ import { cpuMicros } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import { randomValue } from '../requests.ts'
-import type { Effort, Job, Metric } from '../row.ts'
+import type { BenchMetric, Job, Workload } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
-const SETS = 100
+const SETS_PER_TRANSACTION = 100
 /** The number of connections for the transactions and for the PUTs that they are compared with. */
 const CONNECTIONS = 8
 /** The same as in `put64`. About twenty PUTs then share one disk sync, which makes each much cheaper. */
 export const BUSY_CONNECTIONS = 64
-export const PUTS = {
+export const PUT_SPEC = {
   method: 'PUT',
   keys: 1000,
   layout: 'flat',
@@ -23,7 +23,7 @@ export const PUTS = {
 } as const satisfies Partial<LoadSpec>
 
 export const NO_VALUE = Number.NaN
-export const CPU_METRIC: Metric = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
+export const CPU_METRIC: BenchMetric = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
 
 export interface MeasuredLoad {
   readonly cluster: BenchCluster
@@ -45,26 +45,26 @@ export const transactionJob: Job = {
   ],
   needsOwnCluster: true,
   isThisCheckoutOnly: true,
-  run: ({ cluster, workspace, effort }) =>
-    withCluster(cluster.contender, workspace, async (other) => {
+  run: ({ cluster, workspace, workload }) =>
+    withCluster(cluster.contender, workspace, async (baseline) => {
       await using client = new MusterClient({ endpoints: [(await cluster.leader()).clientUrl] })
       const transactions: MeasuredLoad = { cluster, runFor: (seconds) => transact(client, seconds) }
-      const puts = [CONNECTIONS, BUSY_CONNECTIONS].map((connections) => putLoad(other, workspace, connections))
+      const puts = [CONNECTIONS, BUSY_CONNECTIONS].map((connections) => putLoad(baseline, workspace, connections))
       const [transaction = NO_VALUE, put = NO_VALUE, busyPut = NO_VALUE] = await measureCpuPerOperation(
         [transactions, ...puts],
-        effort,
+        workload,
       )
       const values = {
         cpuMicros: transaction,
-        cpuShare: transaction / (SETS * put),
-        busyShare: transaction / (SETS * busyPut),
+        cpuShare: transaction / (SETS_PER_TRANSACTION * put),
+        busyShare: transaction / (SETS_PER_TRANSACTION * busyPut),
       }
       return [{ row: 'txn100', values, errors: [] }]
     }),
 }
 
-export function cpuRatioMetric(id: string, other: string, limit: number): Metric {
-  return { id, label: `CPU, as a share of ${other}`, digits: 2, goal: { of: 'value', bound: 'max', limit } }
+export function cpuRatioMetric(id: string, baseline: string, limit: number): BenchMetric {
+  return { id, label: `CPU, as a share of ${baseline}`, digits: 2, goal: { of: 'value', bound: 'max', limit } }
 }
 
 async function withCluster<T>(
@@ -86,15 +86,15 @@ async function withCluster<T>(
  */
 export async function measureCpuPerOperation(
   loads: readonly MeasuredLoad[],
-  effort: Effort,
+  workload: Workload,
 ): Promise<readonly number[]> {
-  for (const load of loads) await load.runFor(effort.settleSeconds)
-  const totals = loads.map((load) => ({ side: load, cpu: 0, operations: 0 }))
-  for (let round = 0; round < effort.seconds; round += 1) {
+  for (const load of loads) await load.runFor(workload.clusterWarmUpSeconds)
+  const totals = loads.map((load) => ({ load, cpu: 0, operations: 0 }))
+  for (let round = 0; round < workload.seconds; round += 1) {
     for (const total of [...totals, ...totals.toReversed()]) {
-      const before = cpuMicros(total.side.cluster.pids)
-      total.operations += await total.side.runFor(1)
-      total.cpu += cpuMicros(total.side.cluster.pids) - before
+      const before = cpuMicros(total.load.cluster.pids)
+      total.operations += await total.load.runFor(1)
+      total.cpu += cpuMicros(total.load.cluster.pids) - before
     }
   }
   return totals.map(({ cpu, operations }) => cpu / operations)
@@ -108,7 +108,7 @@ export function putLoad(
 ): MeasuredLoad {
   const runFor: MeasuredLoad['runFor'] = async (seconds) => {
     const url = (await cluster.leader()).clientUrl
-    const { operations, errors } = await runLoad(workspace, { ...PUTS, url, connections, seconds, ...overrides })
+    const { operations, errors } = await runLoad(workspace, { ...PUT_SPEC, url, connections, seconds, ...overrides })
     if (errors > 0) throw new Error(`${errors} of ${operations} requests failed`)
     return operations
   }
@@ -120,9 +120,11 @@ async function transact(client: MusterClient, seconds: number): Promise<number> 
   let count = 0
   const loop = async (): Promise<void> => {
     while (performance.now() < untilMs) {
-      const first = (count++ * SETS) % PUTS.keys
-      const keys = Array.from({ length: SETS }, (_, at) => `/bench/${first + at}`)
-      await client.txn({ changes: keys.map((key) => ({ action: 'set', key, value: randomValue(PUTS.valueBytes) })) })
+      const first = (count++ * SETS_PER_TRANSACTION) % PUT_SPEC.keys
+      const keys = Array.from({ length: SETS_PER_TRANSACTION }, (_, at) => `/bench/${first + at}`)
+      await client.txn({
+        changes: keys.map((key) => ({ action: 'set', key, value: randomValue(PUT_SPEC.valueBytes) })),
+      })
     }
   }
   await Promise.all(Array.from({ length: CONNECTIONS }, loop))

@@ -29,18 +29,18 @@ const row: BenchRow = {
 
 export const ttlJob: Job = { rows: [row], needsOwnCluster: false, run: async (context) => [await run(context)] }
 
-async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
+async function run({ cluster, workload }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const folder = `${leader.clientUrl}/v2/keys/bench-ttl`
+  const directoryUrl = `${leader.clientUrl}/v2/keys/bench-ttl`
   const expiredAtMs = new Map<string, number>()
   const agent = new Agent({ bodyTimeout: 0 })
-  const watch = await request(`${folder}?wait=true&recursive=true&stream=true`, { dispatcher: agent })
+  const watch = await request(`${directoryUrl}?wait=true&recursive=true&stream=true`, { dispatcher: agent })
   const reading = readExpiries(watch.body.setEncoding('utf8'), expiredAtMs)
   try {
     const dueAtMs = new Map<string, number>()
-    for (let at = 0; at < effort.ttlKeys; at++) {
+    for (let at = 0; at < workload.ttlKeys; at++) {
       dueAtMs.set(`/bench-ttl/${at}`, performance.now() + TTL_SECONDS * 1000)
-      await put(`${folder}/${at}`, 'x', TTL_SECONDS)
+      await put(`${directoryUrl}/${at}`, 'x', TTL_SECONDS)
       await sleep(WRITE_INTERVAL_MS)
     }
     const deadline = performance.now() + TTL_SECONDS * 1000 + LATE_MS_MAX
@@ -53,12 +53,12 @@ async function run({ cluster, effort }: JobContext): Promise<BenchSample> {
 }
 
 function sampleOf(dueAtMs: ReadonlyMap<string, number>, expiredAtMs: ReadonlyMap<string, number>): BenchSample {
-  const late = [...expiredAtMs].map(([key, at]) => at - (dueAtMs.get(key) ?? Number.NaN)).sort((a, b) => a - b)
+  const latenessMs = [...expiredAtMs].map(([key, at]) => at - (dueAtMs.get(key) ?? Number.NaN)).sort((a, b) => a - b)
   const errors: string[] = []
-  const early = late.filter((ms) => ms < -EARLY_MS_MAX).length
-  if (early > 0) errors.push(`${early} keys expired early`)
+  const earlyCount = latenessMs.filter((ms) => ms < -EARLY_MS_MAX).length
+  if (earlyCount > 0) errors.push(`${earlyCount} keys expired early`)
   if (expiredAtMs.size < dueAtMs.size) errors.push(`${dueAtMs.size - expiredAtMs.size} keys did not expire`)
-  return { row: row.name, values: { p50Ms: percentile(late, 50), maxMs: percentile(late, 100) }, errors }
+  return { row: row.name, values: { p50Ms: percentile(latenessMs, 50), maxMs: percentile(latenessMs, 100) }, errors }
 }
 
 /** Records when each key's expiry event arrives. The stream has one event per line. */

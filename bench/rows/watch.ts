@@ -22,17 +22,17 @@ const row: BenchRow = {
 
 export const watchJob: Job = { rows: [row], needsOwnCluster: false, run: async (context) => [await run(context)] }
 
-async function run({ cluster, workspace, effort }: JobContext): Promise<BenchSample> {
+async function run({ cluster, workspace, workload }: JobContext): Promise<BenchSample> {
   const leader = await cluster.leader()
   const spec: WatchSpec = {
     url: leader.clientUrl,
-    watchers: effort.watchers,
-    seconds: effort.seconds,
-    warmUpSeconds: effort.warmUpSeconds,
+    watchers: workload.watchers,
+    seconds: workload.seconds,
+    warmUpSeconds: workload.warmUpSeconds,
     valueBytes: VALUE_BYTES,
   }
   const args = [join(import.meta.dirname, '..', 'watch-worker.ts'), JSON.stringify(spec)]
-  const child = workspace.spawn(process.execPath, args, { output: 'drop', channel: true })
+  const child = workspace.spawn(process.execPath, args, { output: 'drop', hasIpc: true })
   let before = 0
   return new Promise((resolve, reject) => {
     child.once('error', reject)

@@ -26,7 +26,7 @@ export function userCacheFolder(): string | undefined {
  * Returns a private folder in the temporary directory. A server's user often has no home directory, or uses the data directory as its home.
  */
 export function serverCacheFolder(): string | undefined {
-  return resolveCacheFolder(privateFolder)
+  return resolveCacheFolder(privateTempFolder)
 }
 
 /** Node.js's own environment variables take precedence over the default folder. */
@@ -35,7 +35,7 @@ function resolveCacheFolder(defaultFolder: () => string | undefined): string | u
   return NODE_DISABLE_COMPILE_CACHE === undefined ? NODE_COMPILE_CACHE || defaultFolder() : undefined
 }
 
-function privateFolder(): string | undefined {
+function privateTempFolder(): string | undefined {
   const uid = process.geteuid?.()
   if (uid === undefined) return undefined
   const folder = join(tmpdir(), `muster-cache-${uid}`)

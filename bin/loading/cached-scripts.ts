@@ -16,7 +16,7 @@ import { crc32 } from 'node:zlib'
 
 const HEADER_BYTES = 4
 
-interface Uncached {
+interface UncachedScript {
   readonly script: Script
   readonly file: string
 }
@@ -24,7 +24,7 @@ interface Uncached {
 export class CachedScripts {
   readonly #folder: string | undefined
   readonly #modules = new Map<string, { exports: unknown }>()
-  readonly #uncached: Uncached[] = []
+  readonly #uncached: UncachedScript[] = []
 
   /** @param folder The cache folder. Undefined disables the cache. */
   constructor(folder: string | undefined) {
@@ -59,14 +59,14 @@ export class CachedScripts {
     const text = `(function (exports, require, module, __filename, __dirname) {${source}\n})`
     if (this.#folder === undefined) return new Script(text, { filename: path })
     const file = join(this.#folder, crc32(source).toString(16))
-    const cachedData = readCode(file)
+    const cachedData = readCachedCode(file)
     const script = new Script(text, { filename: path, ...(cachedData && { cachedData }) })
     if (script.cachedDataRejected !== false) this.#uncached.push({ script, file })
     return script
   }
 }
 
-function readCode(file: string): Buffer | undefined {
+function readCachedCode(file: string): Buffer | undefined {
   try {
     const bytes = readFileSync(file)
     const code = bytes.subarray(HEADER_BYTES)

@@ -11,7 +11,7 @@ import { addGlobalOptions } from './cli/connection.ts'
 import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
 import { setHintContext } from './cli/hints.ts'
 
-const FILES: readonly CommandFile[] = [
+const COMMAND_FILES: readonly CommandFile[] = [
   {
     commands: ['get', 'set', 'mk', 'update', 'rm', 'ls', 'mkdir', 'setdir', 'updatedir', 'rmdir'],
     add: async (program) => (await import('./keys/keys.ts')).addKeyCommands(program),
@@ -93,12 +93,12 @@ const FILES: readonly CommandFile[] = [
 export async function main(): Promise<void> {
   if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
   setHintContext({})
-  await dispatch(makeProgram, FILES, process.argv.slice(2))
+  await dispatch(makeProgram, COMMAND_FILES, process.argv.slice(2))
 }
 
 /** Creates the commander program with all commands loaded. */
 export function fullProgram(): Promise<Command> {
-  return withAllCommands(makeProgram(), FILES)
+  return withAllCommands(makeProgram(), COMMAND_FILES)
 }
 
 function makeProgram(): Command {

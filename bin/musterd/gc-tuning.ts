@@ -38,10 +38,10 @@ type GcAdjuster = (wasFull: boolean) => void
 /** Call this after the code is loaded, because V8 rejects cached code that was compiled with other flags. */
 export function tuneGarbageCollector(): void {
   if (Number.parseInt(process.versions.v8, 10) > V8_MAJOR_MAX) return
-  const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ').replaceAll('_', '-')
+  const userFlags = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ').replaceAll('_', '-')
   const adjustments: GcAdjuster[] = []
-  if (!/semi-space|minor-gc/.test(given)) adjustments.push(collectYoungOften())
-  if (!/heap-growing/.test(given)) adjustments.push(tuneHeapGrowth())
+  if (!/semi-space|minor-gc/.test(userFlags)) adjustments.push(collectYoungOften())
+  if (!/heap-growing/.test(userFlags)) adjustments.push(tuneHeapGrowth())
   new PerformanceObserver((list) => {
     const wasFull = list
       .getEntries()

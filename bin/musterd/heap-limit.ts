@@ -8,7 +8,7 @@
 import { totalmem } from 'node:os'
 import process from 'node:process'
 import { isDeepStrictEqual } from 'node:util'
-import { allowedBytes, HEAP_PERCENT, nodeOptions } from '../../src/platform/supervisor/memory-limit.ts'
+import { HEAP_PERCENT, memoryLimitBytes, nodeOptions } from '../../src/platform/supervisor/memory-limit.ts'
 
 /** The option that the launcher in the packages passes. Node.js applies the percentage to the memory that it detects itself. */
 const LAUNCHER_OPTION = `--max-old-space-size-percentage=${HEAP_PERCENT}`
@@ -25,35 +25,40 @@ const YOUNG_MIB_MAX = 96
  * Makes glibc return large blocks to the system when they are freed. That saves a busy member 50 MiB, which matters only with little
  * memory.
  */
-const FRUGAL_MALLOC = { MALLOC_MMAP_THRESHOLD_: String(MIB) }
-const SMALL_BYTES_MAX = 1024 * MIB
+const LOW_MEMORY_MALLOC_ENV = { MALLOC_MMAP_THRESHOLD_: String(MIB) }
+const LITTLE_MEMORY_BYTES_MAX = 1024 * MIB
 
 /**
  * Does not return if it re-executes the process. Call it before anything is opened.
  *
- * @param statedBytes The value of `--memory-limit-bytes`, once the options have been read.
+ * @param configuredLimitBytes The value of `--memory-limit-bytes`, once the options have been read.
  */
-export function setHeapLimit(statedBytes = 0): void {
-  const memoryBytes = allowedBytes(statedBytes)
-  const wanted = optionsFor(memoryBytes)
-  const isSmall = memoryBytes < SMALL_BYTES_MAX
-  const nodeDefaults = optionsFor(Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()))
+export function setHeapLimit(configuredLimitBytes = 0): void {
+  const memoryBytes = memoryLimitBytes(configuredLimitBytes)
+  const wantedOptions = heapOptionsFor(memoryBytes)
+  const hasLittleMemory = memoryBytes < LITTLE_MEMORY_BYTES_MAX
+  const nodeDefaults = heapOptionsFor(Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()))
   if (
-    wasStartedWith(wanted) ||
-    (wasStartedWith([LAUNCHER_OPTION]) && !isSmall && isDeepStrictEqual(wanted, nodeDefaults))
+    wasStartedWith(wantedOptions) ||
+    (wasStartedWith([LAUNCHER_OPTION]) && !hasLittleMemory && isDeepStrictEqual(wantedOptions, nodeDefaults))
   )
     return
-  const ownOptions = [[LAUNCHER_OPTION], optionsFor(allowedBytes())].find(wasStartedWith) ?? []
-  const others = process.execArgv.slice(ownOptions.length)
-  if (/--max-(old-space|heap)-size/.test(nodeOptions(others)) || isReexecUnsafe(statedBytes > 0)) return
-  const env = isSmall ? { ...FRUGAL_MALLOC, ...process.env } : process.env
-  process.execve?.(process.execPath, [process.argv0, ...wanted, ...others, ...process.argv.slice(1)], env)
+  const heapOptionsInUse = [[LAUNCHER_OPTION], heapOptionsFor(memoryLimitBytes())].find(wasStartedWith) ?? []
+  const otherNodeOptions = process.execArgv.slice(heapOptionsInUse.length)
+  if (/--max-(old-space|heap)-size/.test(nodeOptions(otherNodeOptions)) || isReexecUnsafe(configuredLimitBytes > 0))
+    return
+  const env = hasLittleMemory ? { ...LOW_MEMORY_MALLOC_ENV, ...process.env } : process.env
+  process.execve?.(
+    process.execPath,
+    [process.argv0, ...wantedOptions, ...otherNodeOptions, ...process.argv.slice(1)],
+    env,
+  )
 }
 
-function optionsFor(memoryBytes: number): readonly string[] {
-  const old = Math.floor((memoryBytes * HEAP_PERCENT) / 100 / MIB)
-  const young = Math.min(Math.ceil((memoryBytes * YOUNG_FRACTION) / MIB), YOUNG_MIB_MAX)
-  return [`--max-old-space-size=${old}`, `--max-heap-size=${old + young}`]
+function heapOptionsFor(memoryBytes: number): readonly string[] {
+  const oldSpaceMib = Math.floor((memoryBytes * HEAP_PERCENT) / 100 / MIB)
+  const youngSpaceMib = Math.min(Math.ceil((memoryBytes * YOUNG_FRACTION) / MIB), YOUNG_MIB_MAX)
+  return [`--max-old-space-size=${oldSpaceMib}`, `--max-heap-size=${oldSpaceMib + youngSpaceMib}`]
 }
 
 function wasStartedWith(options: readonly string[]): boolean {
@@ -65,6 +70,6 @@ function isReexecUnsafe(hasReadOptions: boolean): boolean {
   const settings = Object.entries(process.env).filter(([name]) => /^(MUSTER|ETCD)_/.test(name))
   const words = [...process.argv, ...settings.flat()].join(' ')
   const namesDescriptor = /\/(dev|proc\/self)\/fd\//.test(words) || (hasReadOptions && words.includes('/dev/stdin'))
-  const isAttached = process.channel !== undefined || /--(inspect|permission)/.test(nodeOptions())
-  return namesDescriptor || isAttached || process.platform === 'win32'
+  const hasIpcOrRestrictions = process.channel !== undefined || /--(inspect|permission)/.test(nodeOptions())
+  return namesDescriptor || hasIpcOrRestrictions || process.platform === 'win32'
 }

@@ -17,15 +17,15 @@ import { setHeapLimit } from './heap-limit.ts'
 /** How long a graceful shutdown may take before the process exits anyway. Supervisors commonly kill after 10 s. */
 const STOP_MS_MAX = 5_000
 /** Each progress report extends systemd's start timeout by this much. The next report comes sooner. */
-const PROGRESS_MS_MAX = 30_000
+const START_TIMEOUT_EXTENSION_MS = 30_000
 /** Two signals within this time count as one. Under npm, Ctrl-C arrives from the terminal and again from npm. */
 const SAME_SIGNAL_MS = 1_000
 
 // Process-wide state. `serve` sets these variables in this order.
 let config: Config
-let output: ProcessLog
+let processLog: ProcessLog
 let serviceManager: ServiceManager | undefined
-let started: RunningServer | undefined
+let runningServer: RunningServer | undefined
 let stoppingSinceMs: number | undefined
 
 /**
@@ -44,8 +44,8 @@ export async function serve(saveCompiledCode: () => void): Promise<void> {
   const loaded = await readOptions()
   config = loaded.config
   if (config.memoryLimitBytes > 0) setHeapLimit(config.memoryLimitBytes)
-  output = await openLog()
-  for (const warning of loaded.warnings) output.log.warn(warning)
+  processLog = await openLog()
+  for (const warning of loaded.warnings) processLog.log.warn(warning)
   if (process.env['NOTIFY_SOCKET']) {
     serviceManager = await (await import('../../src/platform/supervisor/systemd-notify.ts')).findServiceManager(
       process.env,
@@ -56,10 +56,10 @@ export async function serve(saveCompiledCode: () => void): Promise<void> {
 
   const { start } = await import('../../src/server/server.ts')
   // systemd waits only a limited time for `READY=1`, so extend its timeout while a long start is making progress.
-  const running = await start(config, output.log, (message) => {
-    serviceManager?.notify(`STATUS=${message}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
+  const running = await start(config, processLog.log, (message) => {
+    serviceManager?.notify(`STATUS=${message}\nEXTEND_TIMEOUT_USEC=${START_TIMEOUT_EXTENSION_MS * 1000}`)
   }).catch(fail)
-  started = running
+  runningServer = running
   void running.finished.then((fatal) => (fatal === undefined ? flushAndExit(0) : fail(fatal)))
   await running.ready.catch(fail)
 
@@ -118,9 +118,9 @@ function stop(signal: NodeJS.Signals): void {
     return
   }
   stoppingSinceMs = nowMs
-  output.log.info({ signal }, 'stopping')
+  processLog.log.info({ signal }, 'stopping')
   serviceManager?.notify('STOPPING=1\nSTATUS=stopping')
-  if (started === undefined) {
+  if (runningServer === undefined) {
     void flushAndExit(0)
     return
   }
@@ -130,7 +130,7 @@ function stop(signal: NodeJS.Signals): void {
     })
     void printed.finally(() => process.exit(1))
   }, STOP_MS_MAX)
-  started.stop().then(() => flushAndExit(0), fail)
+  runningServer.stop().then(() => flushAndExit(0), fail)
 }
 
 /**
@@ -141,13 +141,13 @@ async function fail(error: unknown): Promise<never> {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const details = code.startsWith('MUSTER_') ? { code } : { err: error }
   // If the log does not go to standard error, record the reason there too.
-  if (config.logOutput !== 'stderr') output.log.fatal(details, messageOf(error))
-  await output.flush()
+  if (config.logOutput !== 'stderr') processLog.log.fatal(details, messageOf(error))
+  await processLog.flush()
   await printFatal(messageOf(error), details)
   return flushAndExit(1)
 }
 
-/** Prints the final message on standard error. The error code comes last, so that the beginning of the line stays the same as before. */
+/** Prints the final message on standard error. The error code comes last, so that the line begins as it did in earlier releases. */
 async function printFatal(
   message: string,
   details: { readonly code: string } | { readonly err: unknown },
@@ -163,13 +163,13 @@ async function fatalJson(message: string, fields: object = {}): Promise<string> 
 
 /** Whether the arguments or variables request a JSON log. Used when the options as a whole could not be parsed. */
 function isJsonLogRequested(): boolean {
-  const [, word] = /\n--?log-format[=\n](.*)/.exec(`\n${process.argv.slice(2).join('\n')}`) ?? []
+  const [, flagFormat] = /\n--?log-format[=\n](.*)/.exec(`\n${process.argv.slice(2).join('\n')}`) ?? []
   const [musterFormat, etcdFormat] = ['MUSTER', 'ETCD'].map((prefix) => process.env[`${prefix}_LOG_FORMAT`])
-  return (word ?? musterFormat ?? etcdFormat) === 'json'
+  return (flagFormat ?? musterFormat ?? etcdFormat) === 'json'
 }
 
 /** Exits the process once the log is flushed. */
 async function flushAndExit(status: 0 | 1): Promise<never> {
-  if (!(await output.flush())) (await import('../../src/platform/log.ts')).endWithoutLog()
+  if (!(await processLog.flush())) (await import('../../src/platform/log.ts')).exitDespiteBlockedLog()
   process.exit(status)
 }

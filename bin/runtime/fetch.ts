@@ -9,7 +9,7 @@ import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:f
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { isTooOld } from '../../src/platform/node-version.ts'
-import type { Release } from './releases.ts'
+import type { NodeRelease } from './releases.ts'
 
 const STEP_TIMEOUT_MS = 600_000
 
@@ -23,26 +23,26 @@ export function isUsable(node: string): boolean {
  * @param target The path for the binary. Its directory must exist.
  * @returns false if the build does not run on this machine.
  */
-export function fetchRelease({ name, version, integrity }: Release, target: string): boolean {
+export function fetchRelease({ name, version, integrity }: NodeRelease, target: string): boolean {
   // Work next to the target and finish with an atomic rename, because several commands may be downloading at once.
-  const scratch = mkdtempSync(join(dirname(target), 'fetching-'))
+  const tempFolder = mkdtempSync(join(dirname(target), 'fetching-'))
   try {
     // An install script runs inside the package, but the user's .npmrc is in the directory where npm was started.
     const project = process.env['INIT_CWD']
-    const flags = ['--pack-destination', scratch, '--prefer-offline', '--ignore-scripts', '--loglevel=error']
+    const flags = ['--pack-destination', tempFolder, '--prefer-offline', '--ignore-scripts', '--loglevel=error']
     run('npm', ['pack', `${name}@${version}`, ...flags], project)
-    const packed = join(scratch, `${name}-${version}.tgz`)
+    const packed = join(tempFolder, `${name}-${version}.tgz`)
     if (`sha512-${createHash('sha512').update(readFileSync(packed)).digest('base64')}` !== integrity) {
       throw new Error(`the registry's ${name}@${version} has the wrong checksum`)
     }
-    run('tar', ['-xzf', packed, '--no-same-owner', '--strip-components=2', 'package/bin/node'], scratch)
-    const node = join(scratch, 'node')
+    run('tar', ['-xzf', packed, '--no-same-owner', '--strip-components=2', 'package/bin/node'], tempFolder)
+    const node = join(tempFolder, 'node')
     chmodSync(node, 0o755)
     if (!isUsable(node)) return false
     renameSync(node, target)
     return true
   } finally {
-    rmSync(scratch, { recursive: true, force: true })
+    rmSync(tempFolder, { recursive: true, force: true })
   }
 }
 

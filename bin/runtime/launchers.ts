@@ -14,13 +14,13 @@ const FIRST_LINES = /^#!.*\n(':' \/\/;.*\n)?/
 export function rewriteLauncher(command: string, node: string): void {
   // Debian's sh drops variables with a dot or a dash in their names, which `muster register` and `muster env` must pass on.
   const shell = existsSync('/bin/bash') ? '/bin/bash -p' : '/bin/sh'
-  const steps = [
+  const shellCommands = [
     `muster_node=$(dirname "$(readlink -f "$0")")/${relative(dirname(command), node)}`,
     '[ -x "$muster_node" ] || muster_node=node',
     'exec "$muster_node" "$0" "$@"',
   ]
   const before = readFileSync(command, 'utf8')
-  const after = before.replace(FIRST_LINES, () => `#!${shell}\n':' //; ${steps.join('; ')}\n`)
+  const after = before.replace(FIRST_LINES, () => `#!${shell}\n':' //; ${shellCommands.join('; ')}\n`)
   if (after === before) return
   // Write a new file, because a package manager may share the old one between projects.
   const tempFile = `${command}.${process.pid}`

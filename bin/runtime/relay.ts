@@ -12,10 +12,10 @@ import { startSignalMonitor } from './signal-monitor.ts'
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const
 
 /** Never settles, unless the program cannot be started. */
-export function relay(program: string, args: readonly string[]): Promise<never> {
+export function runAsChild(program: string, args: readonly string[]): Promise<never> {
   // systemd expects watchdog pings from the process in WATCHDOG_PID. Removing the variable lets the child send them.
-  const { WATCHDOG_PID, ...others } = process.env
-  const env = WATCHDOG_PID === String(process.pid) ? others : process.env
+  const { WATCHDOG_PID, ...envWithoutWatchdogPid } = process.env
+  const env = WATCHDOG_PID === String(process.pid) ? envWithoutWatchdogPid : process.env
   for (const signal of FORWARDED) {
     process.on(signal, async () => {
       // Do not deliver a signal twice, because commands treat a second signal as "exit at once".

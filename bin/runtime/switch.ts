@@ -13,7 +13,7 @@ import { findPackageFolder } from '../../src/platform/package-version.ts'
 import { userCacheFolder } from '../loading/cache-folders.ts'
 import { fetchRelease, isUsable } from './fetch.ts'
 import { rewriteLauncher } from './launchers.ts'
-import { relay } from './relay.ts'
+import { runAsChild } from './relay.ts'
 import { releasesFor } from './releases.ts'
 
 /** Runs this command line on the newer Node.js, or prints why none is available. @param name The command's name, as the user types it. */
@@ -22,7 +22,7 @@ export async function switchRuntime(name: string): Promise<never> {
   try {
     const root = findPackageFolder()
     if (root === undefined) throw new Error('this installation has no package.json')
-    const node = provideRuntime(root, log)
+    const node = findOrFetchNode(root, log)
     const commands = ['muster.js', 'musterd.js'].map((file) => join(root, 'dist', 'bin', file))
     if (node.startsWith(join(root, '/'))) {
       for (const command of commands)
@@ -31,7 +31,7 @@ export async function switchRuntime(name: string): Promise<never> {
     const args = [...process.execArgv, ...process.argv.slice(1)]
     // From 22.15 on, Node.js can replace its own process.
     if (process.platform !== 'win32') process.execve?.(node, [node, ...args], process.env)
-    return await relay(node, args)
+    return await runAsChild(node, args)
   } catch (error) {
     log(`${tooOldMessage()}, and no other could be set up: ${(error as Error).message}`)
     log('install a newer Node.js, or use the archive or the Debian package, which include one (docs/install.md)')
@@ -39,16 +39,16 @@ export async function switchRuntime(name: string): Promise<never> {
   }
 }
 
-function provideRuntime(root: string, log: (text: string) => void): string {
+function findOrFetchNode(root: string, log: (text: string) => void): string {
   const releases = releasesFor(process.platform, process.arch)
   const cache = userCacheFolder()
   // Prefer the package's own directory. It serves every user of the machine, and is removed with the package.
   const folders = [join(root, 'dist'), ...(cache === undefined ? [] : [cache])]
   const pathIn = (baseFolder: string, version: string): string =>
     join(baseFolder, 'runtime', `node-${version}-${process.arch}`)
-  const pinnedByClone = join(root, 'node_modules', 'node', 'bin', 'node')
+  const devDependencyNode = join(root, 'node_modules', 'node', 'bin', 'node')
   const candidates = [
-    pinnedByClone,
+    devDependencyNode,
     ...folders.flatMap((baseFolder) => releases.map(({ version }) => pathIn(baseFolder, version))),
   ]
   const found = candidates.find((path) => existsSync(path) && isUsable(path))

@@ -9,14 +9,14 @@ import type { KeyEvent } from './keys.ts'
 export const CHANGES_MAX = 10_000
 const UPGRADE_REQUIRED = 600
 
-export interface TxnCondition {
+export interface ApiTxnCondition {
   readonly key: string
   readonly prevExist?: boolean
   readonly prevIndex?: number
   readonly unchangedSince?: number
 }
 
-export interface TxnChange {
+export interface ApiTxnChange {
   readonly action: 'set' | 'delete'
   readonly key: string
   readonly value?: string | undefined
@@ -28,7 +28,7 @@ export interface TxnChange {
 }
 
 /** The change that a revert would make to a key. */
-export interface PlannedChange extends Pick<TxnChange, 'action' | 'key' | 'value' | 'dir'> {
+export interface RevertChange extends Pick<ApiTxnChange, 'action' | 'key' | 'value' | 'dir'> {
   readonly prevValue?: string
 }
 
@@ -49,8 +49,8 @@ export function isUnsupported(error: unknown): boolean {
  */
 export async function transact(
   cluster: ClusterTarget,
-  conditions: readonly TxnCondition[],
-  changes: readonly TxnChange[],
+  conditions: readonly ApiTxnCondition[],
+  changes: readonly ApiTxnChange[],
   note: string,
 ): Promise<boolean> {
   if (changes.length > CHANGES_MAX) return false
@@ -79,10 +79,10 @@ export function readHistory(
   return fetchJson(cluster, `muster/v1/history?${new URLSearchParams({ key, limit: `${limit}` })}`, { signal })
 }
 
-export async function planRevert(cluster: ClusterTarget, index: number): Promise<readonly PlannedChange[]> {
+export async function planRevert(cluster: ClusterTarget, index: number): Promise<readonly RevertChange[]> {
   const json = { index, dryRun: true }
   return (
-    await fetchJson<{ readonly changes: readonly PlannedChange[] }>(cluster, 'muster/v1/revert', {
+    await fetchJson<{ readonly changes: readonly RevertChange[] }>(cluster, 'muster/v1/revert', {
       method: 'POST',
       json,
       isDryRun: true,

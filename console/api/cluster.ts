@@ -33,7 +33,7 @@ export interface ListedMember {
   readonly clientURLs: readonly string[]
 }
 
-/** The state that a member reports about itself. */
+/** The state that a member reports about itself. `now` holds the latest value of each metric, and `figures` holds their time series. */
 export interface ReportedState {
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
   readonly term: number
@@ -51,8 +51,8 @@ export interface ReportedState {
 }
 
 /**
- * A member as seen by the member that handled the request. `answers` is `now` if it is reachable and `silent` if not. Its state is missing
- * if it has never replied, and stale while it is unreachable.
+ * A member as seen by the member that handled the request. The API field `answers` is its reachability: `now` if it is reachable and
+ * `silent` if not. Its state is missing if it has never replied, and stale while it is unreachable.
  */
 export interface ClusterMember extends ListedMember, Partial<ReportedState> {
   readonly isLearner: boolean

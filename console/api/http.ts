@@ -39,7 +39,7 @@ export class HttpApiError extends Error {
   /** The v2 API error code, such as 100 for a missing key. 0 for other errors. */
   readonly code: number
   /** The `cause` field of the error, which is usually a key. */
-  readonly subject: string
+  readonly causeText: string
   /** The store index at the time of the error. */
   readonly index: number
   /** Whether this is a failed write that the cluster may have applied anyway, or may still apply. */
@@ -47,12 +47,12 @@ export class HttpApiError extends Error {
   /** The `MUSTER_` code of a failed membership change. */
   condition: string | undefined
 
-  constructor(status: number, message: string, code = 0, subject = '', index = 0) {
+  constructor(status: number, message: string, code = 0, causeText = '', index = 0) {
     super(message)
     this.name = 'ApiError'
     this.status = status
     this.code = code
-    this.subject = subject
+    this.causeText = causeText
     this.index = index
   }
 }
@@ -89,9 +89,9 @@ export async function fetchApi(
     options.signal?.throwIfAborted()
     return fetchApi(cluster, path, options)
   }
-  const { code, subject, index } = await errorOf(response, options)
+  const { code, causeText, index } = await errorOf(response, options)
   const message = login === undefined ? 'This needs a login.' : `Permission denied for ${userNameOf(login)}.`
-  throw new HttpApiError(UNAUTHORIZED, message, code, subject, index)
+  throw new HttpApiError(UNAUTHORIZED, message, code, causeText, index)
 }
 
 const UNAUTHORIZED = 401

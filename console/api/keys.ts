@@ -62,7 +62,7 @@ export function deleteKey(
 
 export interface FollowKeysOptions {
   /** The index of the first event to deliver. If undefined, only new events are delivered. */
-  readonly from?: number | undefined
+  readonly fromIndex?: number | undefined
   /** Stops the watch. */
   readonly signal: AbortSignal
   readonly onEvent: (event: KeyEvent) => void
@@ -83,22 +83,22 @@ const EVENT_INDEX_CLEARED = 401
  */
 export async function followKeys(cluster: ClusterTarget, path: string, options: FollowKeysOptions): Promise<void> {
   const { signal, onEvent, onGap, onConnection } = options
-  let next = options.from
+  let nextIndex = options.fromIndex
   while (!signal.aborted) {
     await waitUntilVisible(signal)
     const hiddenController = new AbortController()
     const abortIfHidden = (): void => {
-      if (document.hidden && next !== undefined) hiddenController.abort()
+      if (document.hidden && nextIndex !== undefined) hiddenController.abort()
     }
     document.addEventListener('visibilitychange', abortIfHidden)
     try {
-      const response = await openEvents(cluster, path, next, AbortSignal.any([signal, hiddenController.signal]))
-      next ??= Number(response.headers.get('X-Etcd-Index')) + 1
+      const response = await openEvents(cluster, path, nextIndex, AbortSignal.any([signal, hiddenController.signal]))
+      nextIndex ??= Number(response.headers.get('X-Etcd-Index')) + 1
       onConnection?.(true)
       for await (const line of readLines(response)) {
         const message = JSON.parse(line) as KeyEvent | { readonly index: number; readonly events: readonly KeyEvent[] }
         for (const event of 'events' in message ? message.events : [message]) onEvent(event)
-        next = Math.max(next, ('events' in message ? message.index : message.node.modifiedIndex) + 1)
+        nextIndex = Math.max(nextIndex, ('events' in message ? message.index : message.node.modifiedIndex) + 1)
       }
     } catch (error) {
       if (signal.aborted) return
@@ -106,7 +106,7 @@ export async function followKeys(cluster: ClusterTarget, path: string, options: 
       if (!(error instanceof HttpApiError)) onConnection?.(false)
       else if (error.code === EVENT_INDEX_CLEARED) {
         // Any listing from now on is at least as new as this index, so no event falls between the listing and the watch.
-        next = error.index + 1
+        nextIndex = error.index + 1
         onGap?.()
         continue
       } else if (error.status === 401 || error.status === 403) throw error
@@ -124,7 +124,7 @@ const HISTORY_QUIET_MS = 1500
 /**
  * Replays all events at and below a path that are still in the server's history, oldest first.
  *
- * @param last The index of the last matching event, if known. It avoids waiting for further events.
+ * @param lastIndex The index of the last matching event, if known. It avoids waiting for further events.
  * @returns The index at which the server's history begins.
  */
 export async function replayHistory(
@@ -132,12 +132,12 @@ export async function replayHistory(
   path: string,
   signal: AbortSignal,
   onEvent: (event: KeyEvent) => void,
-  last = Number.POSITIVE_INFINITY,
+  lastIndex = Number.POSITIVE_INFINITY,
 ): Promise<number> {
   const abortController = new AbortController()
   const combinedSignal = AbortSignal.any([signal, abortController.signal])
-  const { response, first } = await openOldestWatch(cluster, path, combinedSignal)
-  const endIndex = Math.min(last, Number(response.headers.get('X-Etcd-Index')))
+  const { response, oldestIndex } = await openOldestWatch(cluster, path, combinedSignal)
+  const endIndex = Math.min(lastIndex, Number(response.headers.get('X-Etcd-Index')))
   const finish = (): void => abortController.abort()
   let quietTimer = setTimeout(finish, HISTORY_QUIET_MS)
   try {
@@ -154,7 +154,7 @@ export async function replayHistory(
     clearTimeout(quietTimer)
     finish()
   }
-  return first
+  return oldestIndex
 }
 
 /** Opens a watch from the oldest index in the history. The error for an older index reports it as `[OLDEST/REQUESTED]`. */
@@ -162,16 +162,16 @@ async function openOldestWatch(
   cluster: ClusterTarget,
   path: string,
   signal: AbortSignal,
-): Promise<{ readonly response: Response; readonly first: number }> {
-  for (let first = 1; ; ) {
+): Promise<{ readonly response: Response; readonly oldestIndex: number }> {
+  for (let oldestIndex = 1; ; ) {
     try {
-      return { response: await openWatch(cluster, path, first, signal), first }
+      return { response: await openWatch(cluster, path, oldestIndex, signal), oldestIndex }
     } catch (error) {
       const match =
-        error instanceof HttpApiError && error.code === EVENT_INDEX_CLEARED && /\[(\d+)\//.exec(error.subject)
+        error instanceof HttpApiError && error.code === EVENT_INDEX_CLEARED && /\[(\d+)\//.exec(error.causeText)
       // A busy store may have dropped that index too by the time of the retry. Each error reports a newer one.
-      if (!match || Number(match[1]) <= first) throw error
-      first = Number(match[1])
+      if (!match || Number(match[1]) <= oldestIndex) throw error
+      oldestIndex = Number(match[1])
     }
   }
 }
@@ -183,27 +183,27 @@ const CLUSTERS_WITHOUT_EVENTS_API = new Set<string>()
 export async function openEvents(
   cluster: ClusterTarget,
   key: string,
-  from: number | undefined,
+  fromIndex: number | undefined,
   signal: AbortSignal,
 ): Promise<Response> {
-  if (CLUSTERS_WITHOUT_EVENTS_API.has(cluster.base)) return openWatch(cluster, key, from, signal)
+  if (CLUSTERS_WITHOUT_EVENTS_API.has(cluster.base)) return openWatch(cluster, key, fromIndex, signal)
   try {
-    const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${from ?? 0}` })
+    const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${fromIndex ?? 0}` })
     return await fetchApi(cluster, `muster/v1/events?${query}`, { signal })
   } catch (error) {
     if (!(error instanceof HttpApiError && error.code === 0 && error.status === 404)) throw error
     CLUSTERS_WITHOUT_EVENTS_API.add(cluster.base)
-    return openWatch(cluster, key, from, signal)
+    return openWatch(cluster, key, fromIndex, signal)
   }
 }
 
 function openWatch(
   cluster: ClusterTarget,
   path: string,
-  from: number | undefined,
+  fromIndex: number | undefined,
   signal: AbortSignal,
 ): Promise<Response> {
-  const since = from === undefined ? {} : { waitIndex: `${from}` }
+  const since = fromIndex === undefined ? {} : { waitIndex: `${fromIndex}` }
   return fetchApi(cluster, keyPath(path, { wait: 'true', stream: 'true', recursive: 'true', ...since }), { signal })
 }
 

@@ -27,20 +27,20 @@ export function isPermissionDenied(error: unknown): boolean {
 export function describeError(error: unknown): string {
   if (isPermissionDenied(error)) return 'Permission denied. Log in as a user who has this permission.'
   if (!(error instanceof HttpApiError)) return error instanceof Error ? error.message : String(error)
-  const subjectSuffix = error.subject === '' ? '' : `: ${error.subject}`
+  const subjectSuffix = error.causeText === '' ? '' : `: ${error.causeText}`
   switch (error.code) {
     case V2ErrorCode.notFound:
-      return `There is no ${error.subject}. It may have been deleted meanwhile.`
+      return `There is no ${error.causeText}. It may have been deleted meanwhile.`
     case V2ErrorCode.notAFile:
-      return `${error.subject} is a directory. Choose another name.`
+      return `${error.causeText} is a directory. Choose another name.`
     case V2ErrorCode.notADirectory:
-      return `${error.subject} is a key, so nothing can be below it. Choose another path.`
+      return `${error.causeText} is a key, so nothing can be below it. Choose another path.`
     case V2ErrorCode.exists:
-      return `${error.subject} exists already. Choose another name, or change that key.`
+      return `${error.causeText} exists already. Choose another name, or change that key.`
     case V2ErrorCode.notEmpty:
-      return `${error.subject} is not empty.`
+      return `${error.causeText} is not empty.`
     case V2ErrorCode.raftInternal:
-      return `The cluster did not complete the request: ${error.subject.replace(/^etcdserver: /, '')}.`
+      return `The cluster did not complete the request: ${error.causeText.replace(/^etcdserver: /, '')}.`
     default:
       return `${error.message.replace(/\.$/, '')}${subjectSuffix}.`
   }

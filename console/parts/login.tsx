@@ -23,12 +23,12 @@ interface PendingLogin {
 /** The login that refused requests are waiting for, or undefined if none are waiting. */
 export const pendingLogin = signal<PendingLogin | undefined>(undefined)
 /** The page on which the user dismissed the dialog. It does not open automatically there again. */
-let declinedPage = ''
+let dismissedPage = ''
 
 /** Opens the login dialog for a request that needs a login. See `setLoginPrompt`. */
 export function promptForLogin(target: ClusterTarget, path: string): Promise<boolean> {
   if (loginOf(target) !== undefined) return Promise.resolve(true)
-  if (target.base !== cluster.value.base || declinedPage === currentPageId()) return Promise.resolve(false)
+  if (target.base !== cluster.value.base || dismissedPage === currentPageId()) return Promise.resolve(false)
   if (pendingLogin.value?.base === target.base) return pendingLogin.value.result
   const { promise, resolve } = withResolvers<boolean>()
   pendingLogin.value = { base: target.base, path, result: promise, settle: resolve }
@@ -38,7 +38,7 @@ export function promptForLogin(target: ClusterTarget, path: string): Promise<boo
 /** Resumes the waiting requests, with or without a login, after the dialog has closed. */
 export function finishLoginPrompt(): void {
   const isLoggedIn = loginOf(cluster.value) !== undefined
-  if (!isLoggedIn) declinedPage = currentPageId()
+  if (!isLoggedIn) dismissedPage = currentPageId()
   pendingLogin.value?.settle(isLoggedIn)
   pendingLogin.value = undefined
 }
@@ -57,7 +57,7 @@ function withResolvers<T>(): { readonly promise: Promise<T>; readonly resolve: (
 }
 
 export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const isBusy = useSignal(false)
   const showsPathField = useSignal(false)
   const submit = async (event: SubmitEvent): Promise<void> => {
@@ -75,10 +75,10 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
         closeDialog(form)
         return
       }
-      problem.value = LOGIN_ERRORS[outcome === 'refused' && path !== '' ? 'refused there' : outcome]
+      errorMessage.value = LOGIN_ERRORS[outcome === 'refused' && path !== '' ? 'refused there' : outcome]
       showsPathField.value ||= outcome === 'refused'
     } catch (error) {
-      problem.value = error instanceof HttpApiError ? error.message : String(error)
+      errorMessage.value = error instanceof HttpApiError ? error.message : String(error)
     } finally {
       isBusy.value = false
     }
@@ -100,7 +100,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
             placeholder="or a token of this user"
           />
         </label>
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         {showsPathField.value && (
           <label>
             A path that this user may read

@@ -42,9 +42,9 @@ export function StaleWarning() {
     healthProblem.value = ''
     lastCurrentMs.value = undefined
     void pollWhileVisible(abortController.signal, async () => {
-      const problem = await checkHealth(currentCluster, abortController.signal)
+      const errorMessage = await checkHealth(currentCluster, abortController.signal)
       if (abortController.signal.aborted) return
-      healthProblem.value = problem
+      healthProblem.value = errorMessage
       if (!isStale.value) lastCurrentMs.value = Date.now()
     })
     return () => abortController.abort()

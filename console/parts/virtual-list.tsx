@@ -15,18 +15,18 @@ PHONE.addEventListener('change', () => {
 })
 
 /** The height in pixels of a row with several columns. On a phone it has two lines. */
-export function wideRowHeight(): number {
+export function multiColumnRowHeight(): number {
   return isPhone.value ? 50 : 34
 }
 
 export interface VirtualListProps {
   readonly count: number
   /** The row height in pixels. */
-  readonly height: number
+  readonly rowHeight: number
   /** The name of the list for screen readers. */
   readonly label: string
   /** Renders the row at an index as an `<li>`. */
-  readonly row: (at: number) => ComponentChildren
+  readonly renderRow: (at: number) => ComponentChildren
   /** The index of a row to scroll into view. */
   readonly scrollToRow?: number | undefined
   /** The ARIA role, for a list that acts as a tree or a listbox. */
@@ -37,43 +37,56 @@ export interface VirtualListProps {
   readonly activeId?: string | undefined
 }
 
-export function VirtualList({ count, height, label, row, scrollToRow, role, onKeyDown, activeId }: VirtualListProps) {
-  const box = useRef<HTMLDivElement>(null)
-  const first = useSignal(0)
+export function VirtualList({
+  count,
+  rowHeight,
+  label,
+  renderRow,
+  scrollToRow,
+  role,
+  onKeyDown,
+  activeId,
+}: VirtualListProps) {
+  const container = useRef<HTMLDivElement>(null)
+  const firstRow = useSignal(0)
   const renderedCount = useSignal(40)
   const measure = (): void => {
-    const element = box.current
+    const element = container.current
     if (element === null) return
-    first.value = Math.max(0, Math.floor(element.scrollTop / height) - OVERSCAN_ROWS)
-    renderedCount.value = Math.ceil(element.clientHeight / height) + 2 * OVERSCAN_ROWS
+    firstRow.value = Math.max(0, Math.floor(element.scrollTop / rowHeight) - OVERSCAN_ROWS)
+    renderedCount.value = Math.ceil(element.clientHeight / rowHeight) + 2 * OVERSCAN_ROWS
   }
   useLayoutEffect(() => {
-    const element = box.current
+    const element = container.current
     if (element === null) return
     const observer = new ResizeObserver(measure)
     observer.observe(element)
     return () => observer.disconnect()
   }, [])
   useLayoutEffect(() => {
-    const element = box.current
+    const element = container.current
     if (scrollToRow === undefined || element === null) return
-    const top = scrollToRow * height
+    const top = scrollToRow * rowHeight
     if (top < element.scrollTop) element.scrollTop = top
-    else if (top + height > element.scrollTop + element.clientHeight)
-      element.scrollTop = top + height - element.clientHeight
-  }, [scrollToRow, height])
-  const from = Math.min(first.value, Math.max(0, count - 1))
+    else if (top + rowHeight > element.scrollTop + element.clientHeight)
+      element.scrollTop = top + rowHeight - element.clientHeight
+  }, [scrollToRow, rowHeight])
+  const from = Math.min(firstRow.value, Math.max(0, count - 1))
   const to = Math.min(count, from + renderedCount.value)
   const visible = Array.from({ length: Math.max(0, to - from) }, (_, n) => from + n)
   return (
-    <div class="rows" ref={box} onScroll={measure}>
+    <div class="rows" ref={container} onScroll={measure}>
       <ul
         aria-label={label}
-        style={{ height: `${count * height}px`, paddingTop: `${from * height}px`, '--row-height': `${height}px` }}
+        style={{
+          height: `${count * rowHeight}px`,
+          paddingTop: `${from * rowHeight}px`,
+          '--row-height': `${rowHeight}px`,
+        }}
         {...(role === undefined ? {} : { role })}
         {...(onKeyDown === undefined ? {} : { tabIndex: 0, onKeyDown, 'aria-activedescendant': activeId })}
       >
-        {visible.map(row)}
+        {visible.map(renderRow)}
       </ul>
     </div>
   )

@@ -16,8 +16,8 @@ export async function requestEngine(
   { origin, options }: EngineTarget,
   { timeoutMs, ...request }: EngineRequest,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  const bounds = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs, maxResponseSize: RESPONSE_BYTES_MAX }
-  const client = new Client(origin, { ...options, ...bounds })
+  const limits = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs, maxResponseSize: RESPONSE_BYTES_MAX }
+  const client = new Client(origin, { ...options, ...limits })
   try {
     const { statusCode, body } = await client.request(request)
     return { status: statusCode, text: await body.text() }

@@ -5,4 +5,4 @@ import type { Log } from '../platform/logger.ts'
 export type AgentLog = Omit<Log, 'error'>
 
 /** A logger that discards everything. */
-export const SILENT: AgentLog = { debug() {}, info() {}, warn() {} }
+export const SILENT_LOG: AgentLog = { debug() {}, info() {}, warn() {} }

@@ -17,13 +17,13 @@ export class OutageLogger {
     this.#field = field
   }
 
-  failed(reason: string, message = this.#message): void {
+  logFailure(reason: string, message = this.#message): void {
     if (this.#reasons.has(reason) || this.#reasons.size >= REASONS_MAX) return
     this.#reasons.add(reason)
     this.#log.warn({ [this.#field]: reason }, message)
   }
 
-  end(): void {
+  logRecovery(): void {
     if (this.#reasons.size > 0) this.#log.info({}, 'the store answers again')
     this.#reasons.clear()
   }

@@ -22,7 +22,10 @@ export const CACHE_FALLBACK_MS = 2_000
 const SAVE_INTERVAL_MS_MIN = 1_000
 /** A large state is written less often: the interval is this multiple of the time that encoding it took. */
 const SAVE_INTERVAL_FACTOR = 50
-/** Only data that passes the checksum is deserialized, and an agent has held that data in its heap before. */
+/**
+ * The size limit for the file. It can be large: only data that passes the checksum is deserialized, and an agent has held that data in its
+ * heap before.
+ */
 const FILE_BYTES_MAX = 512 * 1024 * 1024
 const CHECKSUM_BYTES = 4
 /** The most endpoints that are saved to recognize the cluster. The oldest is dropped. */
@@ -54,9 +57,9 @@ export class StateCache implements AsyncDisposable {
   #entries = new Map<string, unknown>()
   #savedAt = ''
   #hasLoggedUse = false
-  #problem = ''
+  #lastSaveError = ''
   #saveIntervalMs = SAVE_INTERVAL_MS_MIN
-  #isChanged = false
+  #isDirty = false
   #saving: Promise<void> | undefined
   readonly #closing = new AbortController()
 
@@ -85,7 +88,7 @@ export class StateCache implements AsyncDisposable {
   }
 
   /** Logs, once, that the application is starting with cached data. */
-  logUse(): void {
+  logFallbackOnce(): void {
     if (!this.#hasLoggedUse)
       this.#log.warn(
         { file: this.#file, savedAt: this.#savedAt },
@@ -98,7 +101,7 @@ export class StateCache implements AsyncDisposable {
   set(key: string, value: unknown): void {
     if (value !== undefined) this.#entries.set(key, value)
     else if (!this.#entries.delete(key)) return
-    this.#isChanged = true
+    this.#isDirty = true
     this.#saving ??= this.#saveWhileChanged()
   }
 
@@ -136,15 +139,15 @@ export class StateCache implements AsyncDisposable {
   }
 
   async #saveWhileChanged(): Promise<void> {
-    while (this.#isChanged) {
+    while (this.#isDirty) {
       try {
         await this.#save()
-        this.#problem = ''
+        this.#lastSaveError = ''
       } catch (error) {
         const reason = (error as Error).message
-        if (reason !== this.#problem) this.#log.warn({ reason }, 'cannot write the cache: trying again')
-        this.#problem = reason
-        this.#isChanged = !this.#closing.signal.aborted
+        if (reason !== this.#lastSaveError) this.#log.warn({ reason }, 'cannot write the cache: trying again')
+        this.#lastSaveError = reason
+        this.#isDirty = !this.#closing.signal.aborted
       }
       await pause(this.#saveIntervalMs, this.#closing.signal)
     }
@@ -152,7 +155,7 @@ export class StateCache implements AsyncDisposable {
   }
 
   async #save(): Promise<void> {
-    this.#isChanged = false
+    this.#isDirty = false
     const beganMs = performance.now()
     const body = serialize(this.#entries)
     this.#saveIntervalMs = Math.max(SAVE_INTERVAL_MS_MIN, SAVE_INTERVAL_FACTOR * (performance.now() - beganMs))

@@ -3,13 +3,13 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { HostPort } from '../catalog/names.ts'
-import { declineUpgrade, resumeAfterOffers } from '../platform/upgrade-offers.ts'
+import { declineUpgrade, keepParsingAfterUpgradeOffers } from '../platform/upgrade-offers.ts'
 
 const CONNECTIONS_MAX = 64
 const REQUEST_MS_MAX = 5_000
 
 /** A metric with one value, or several values with labels. A name that ends in `_total` is a counter. */
-export type Metric = readonly [
+export type StatusMetric = readonly [
   name: string,
   help: string,
   value: number | readonly (readonly [Record<string, string>, number])[],
@@ -21,7 +21,7 @@ export interface StatusPages {
   /** If omitted, `/health` is not served. */
   health?(): { readonly isHealthy: boolean; readonly json: string }
   readonly metricsPrefix: string
-  metrics(): readonly Metric[]
+  metrics(): readonly StatusMetric[]
 }
 
 export interface StatusServer {
@@ -50,7 +50,7 @@ export async function serveStatus({ host, port }: HostPort, pages: StatusPages):
       )
     },
   )
-  server.on('connection', resumeAfterOffers)
+  server.on('connection', keepParsingAfterUpgradeOffers)
   server.maxConnections = CONNECTIONS_MAX
   // The error listener stays attached: a later error is a connection that could not be accepted, and must not end the process.
   await new Promise<void>((done, failed) => server.on('error', failed).listen({ host, port }, done))

@@ -46,9 +46,10 @@ export class StoreHealth {
   #update(error: Error | undefined): void {
     const reachable = error === undefined
     this.#error = error?.message
-    if (error === undefined) this.#outage.end()
-    else if (error instanceof ApiError && error.status === 401) this.#outage.failed(error.message, this.#deniedMessage)
-    else this.#outage.failed(error.message)
+    if (error === undefined) this.#outage.logRecovery()
+    else if (error instanceof ApiError && error.status === 401)
+      this.#outage.logFailure(error.message, this.#deniedMessage)
+    else this.#outage.logFailure(error.message)
     if (this.#reachable === reachable) return
     this.#reachable = reachable
     this.#sinceMs = Date.now()

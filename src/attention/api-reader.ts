@@ -1,10 +1,14 @@
-/** Reads a member's public API for the attention checks. The CLI and the console each supply their own HTTP client. */
-
+/**
+ * Reads a member's public API for the checks behind the "needs attention" list. The CLI and the console each supply their own HTTP client.
+ */
 import type { TokenJson } from '../api.ts'
 import { type MetricSample, parseMetric } from './metric-samples.ts'
 
 /** Sends a GET. Rejects only if there is no response. @param target Path and query, with a leading slash. */
-export type Get = (target: string, signal: AbortSignal) => Promise<{ readonly status: number; readonly text: string }>
+export type HttpGet = (
+  target: string,
+  signal: AbortSignal,
+) => Promise<{ readonly status: number; readonly text: string }>
 
 /** The response of `/muster/v1/user`. */
 interface CurrentUserJson {
@@ -43,30 +47,30 @@ const REASONS: Readonly<Record<number, string>> = {
 
 export class ApiReader {
   readonly nowMs: number
-  readonly #get: Get
+  readonly #get: HttpGet
   readonly #signal: AbortSignal
   #metrics: Promise<string> | undefined
   #login: Promise<LoginInfo | undefined> | undefined
 
-  constructor(get: Get, signal: AbortSignal, nowMs: number) {
+  constructor(get: HttpGet, signal: AbortSignal, nowMs: number) {
     this.#get = get
     this.#signal = signal
     this.nowMs = nowMs
   }
 
-  /** @param absent Statuses for which the result is undefined instead of an error. @throws ReadError */
-  async json<T>(target: string, ...absent: readonly number[]): Promise<T | undefined> {
+  /** @param absentStatuses Statuses for which the result is undefined instead of an error. @throws ReadError */
+  async getJson<T>(target: string, ...absentStatuses: readonly number[]): Promise<T | undefined> {
     try {
       return JSON.parse(await this.#text(target))
     } catch (error) {
-      if (error instanceof ReadError && absent.includes(error.status)) return undefined
+      if (error instanceof ReadError && absentStatuses.includes(error.status)) return undefined
       throw error
     }
   }
 
-  /** The current login, or undefined for a guest. */
-  login(): Promise<LoginInfo | undefined> {
-    this.#login ??= this.json<CurrentUserJson>('/muster/v1/user', 401).then((user) => user && loginOf(user))
+  /** The current login, or undefined for an unauthenticated client. */
+  currentLogin(): Promise<LoginInfo | undefined> {
+    this.#login ??= this.getJson<CurrentUserJson>('/muster/v1/user', 401).then((user) => user && loginOf(user))
     return this.#login
   }
 

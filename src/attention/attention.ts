@@ -1,8 +1,8 @@
 /** Builds the list of problems that need attention, beyond the members' own alarms, for `muster status` and the console. */
 
-import { ApiReader, type Get, ReadError } from './api-reader.ts'
+import { ApiReader, type HttpGet, ReadError } from './api-reader.ts'
 import { checkCluster } from './cluster.ts'
-import type { AttentionItem, CheckFinding, Topic } from './item.ts'
+import type { AttentionItem, AttentionTopic, CheckFinding } from './item.ts'
 import { checkRollouts } from './rollouts.ts'
 import { checkServices } from './services.ts'
 import { checkTokens } from './tokens.ts'
@@ -15,17 +15,17 @@ export const ITEMS_MAX = 10
 /** The deadline for all reads together. Anything not read by then is reported as unchecked. */
 const TIMEOUT_MS = 5_000
 
-export interface Attention {
+export interface AttentionReport {
   /** Critical items come first. */
   readonly items: readonly AttentionItem[]
   /** The number of items left out because of `ITEMS_MAX`. */
   readonly omitted: number
   /** The checks that could not be run, with the reason. An empty `items` list does not mean that they would pass. */
-  readonly unchecked: readonly { readonly topic: Topic; readonly text: string }[]
+  readonly unchecked: readonly { readonly topic: AttentionTopic; readonly text: string }[]
 }
 
 interface AttentionCheck {
-  readonly topic: Topic
+  readonly topic: AttentionTopic
   readonly subject: string
   readonly find: (api: ApiReader) => AsyncIterable<CheckFinding>
 }
@@ -38,7 +38,7 @@ const CHECKS: readonly AttentionCheck[] = [
 ]
 
 /** Never rejects. */
-export async function findAttention(get: Get, nowMs = Date.now()): Promise<Attention> {
+export async function buildAttentionReport(get: HttpGet, nowMs = Date.now()): Promise<AttentionReport> {
   const api = new ApiReader(get, AbortSignal.timeout(TIMEOUT_MS), nowMs)
   const results = await Promise.all(CHECKS.map((check) => runCheck(check, api)))
   return {
@@ -48,7 +48,7 @@ export async function findAttention(get: Get, nowMs = Date.now()): Promise<Atten
   }
 }
 
-async function runCheck({ topic, subject, find }: AttentionCheck, api: ApiReader): Promise<Attention> {
+async function runCheck({ topic, subject, find }: AttentionCheck, api: ApiReader): Promise<AttentionReport> {
   const items: AttentionItem[] = []
   const unchecked: string[] = []
   try {

@@ -1,6 +1,6 @@
-/** The type of an item on the attention list, and text helpers that all checks share. */
+/** The type of an item on the "needs attention" list of `muster status` and the console, and text helpers that all checks share. */
 
-export type Topic = 'service' | 'rollout' | 'token' | 'cluster'
+export type AttentionTopic = 'service' | 'rollout' | 'token' | 'cluster'
 
 export interface SuggestedStep {
   readonly text: string
@@ -9,8 +9,8 @@ export interface SuggestedStep {
 }
 
 export interface AttentionItem {
-  readonly topic: Topic
-  /** The service, the group or the token's id. For the cluster it is `ca` or `backup`. */
+  readonly topic: AttentionTopic
+  /** The name of the service or rollout group, or the token's id. For the cluster it is `ca` or `backup`. */
   readonly name: string
   readonly severity: 'critical' | 'warning'
   readonly text: string
@@ -27,7 +27,12 @@ export const HOUR_MS = 60 * MINUTE_MS
  * @param command The words after `muster`. @param name The command's argument. Users choose such names, so it must never be parsed as an
  * option.
  */
-export function step(text: string, command: string, name?: string, ...options: readonly string[]): SuggestedStep {
+export function suggestStep(
+  text: string,
+  command: string,
+  name?: string,
+  ...options: readonly string[]
+): SuggestedStep {
   const rest = name === undefined ? [] : name.startsWith('-') ? [...options, '--', name] : [name, ...options]
   return { text, command: ['muster', ...command.split(' '), ...rest] }
 }

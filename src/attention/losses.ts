@@ -1,14 +1,15 @@
 /**
- * Finds instances that crashed or expired by reading the history.
+ * Finds instances that crashed or expired ("losses") by reading the history.
  *
- * The current keys are not enough: a service that died and a service that was stopped on purpose both leave an empty directory.
+ * The current keys are not enough: a service that died and a service that was stopped on purpose both leave an empty directory. Each
+ * instance has two keys: its address, and a hidden record with its status.
  */
 import { isCrashed } from '../catalog/crash.ts'
 import { metaDirectory, UNCONFIRMED_SUFFIX } from '../catalog/layouts/services.ts'
 import { parseRecord } from '../catalog/record.ts'
 import type { ApiReader } from './api-reader.ts'
 
-export const SERVICES = '/services'
+export const SERVICES_DIR = '/services'
 /** How many recent events are read: address changes across all services, and record changes per service. Older losses are not reported. */
 const EVENTS_MAX = { addresses: 2000, records: 50 } as const
 
@@ -31,15 +32,15 @@ export interface InstanceChange {
 }
 
 /** Address changes grouped by service, newest first. */
-export async function addressChanges(api: ApiReader): Promise<ReadonlyMap<string, readonly InstanceChange[]>> {
-  const events = await readHistory(api, SERVICES, EVENTS_MAX.addresses)
+export async function readAddressChanges(api: ApiReader): Promise<ReadonlyMap<string, readonly InstanceChange[]>> {
+  const events = await readHistory(api, SERVICES_DIR, EVENTS_MAX.addresses)
   const changes = events.filter(({ node }) => node.dir !== true).map(changeOf)
   return Map.groupBy(changes, ({ service }) => service)
 }
 
 /** Record changes, newest first. Records are hidden keys, so each service needs a separate search. */
-export async function recordChanges(api: ApiReader, service: string): Promise<readonly InstanceChange[]> {
-  const events = await readHistory(api, metaDirectory(SERVICES, service), EVENTS_MAX.records)
+export async function readRecordChanges(api: ApiReader, service: string): Promise<readonly InstanceChange[]> {
+  const events = await readHistory(api, metaDirectory(SERVICES_DIR, service), EVENTS_MAX.records)
   return events.flatMap((event): InstanceChange | [] => {
     const change = { ...changeOf(event), service }
     const record = parseRecord(service, change.id, event.node.value ?? event.prevNode?.value ?? '')
@@ -56,19 +57,21 @@ export function isLoss({ kind }: InstanceChange): boolean {
 
 /** The losses of instances that have not registered again. */
 export function unrecoveredLosses(changes: readonly InstanceChange[]): readonly InstanceChange[] {
-  return [...Map.groupBy(changes, ({ id }) => id).values()].flatMap((own) => own.slice(0, 1)).filter(isLoss)
+  return [...Map.groupBy(changes, ({ id }) => id).values()]
+    .flatMap((ofInstance) => ofInstance.slice(0, 1))
+    .filter(isLoss)
 }
 
 async function readHistory(api: ApiReader, key: string, limit: number): Promise<readonly HistoryEventJson[]> {
   const query = new URLSearchParams({ key, limit: `${limit}` })
-  const page = await api.json<{ events: readonly HistoryEventJson[] }>(`/muster/v1/history?${query}`)
+  const page = await api.getJson<{ events: readonly HistoryEventJson[] }>(`/muster/v1/history?${query}`)
   return page?.events ?? []
 }
 
 function changeOf({ action, node: { key = '', value }, prevNode, time }: HistoryEventJson): InstanceChange {
   const slash = key.lastIndexOf('/')
   return {
-    service: key.slice(SERVICES.length + 1, slash),
+    service: key.slice(SERVICES_DIR.length + 1, slash),
     id: key.slice(slash + 1),
     atMs: Date.parse(time ?? prevNode?.expiration ?? ''),
     kind: action === 'expire' ? 'expired' : value === undefined ? 'deleted' : 'written',

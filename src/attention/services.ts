@@ -4,15 +4,22 @@
  */
 import { metaDirectory, serviceDirectory } from '../catalog/layouts/services.ts'
 import { type ApiReader, ReadError } from './api-reader.ts'
-import { type AttentionItem, type CheckFinding, formatRoughDuration, HOUR_MS, pluralize, step } from './item.ts'
-import { addressChanges, type InstanceChange, isLoss, recordChanges, SERVICES, unrecoveredLosses } from './losses.ts'
+import { type AttentionItem, type CheckFinding, formatRoughDuration, HOUR_MS, pluralize, suggestStep } from './item.ts'
+import {
+  type InstanceChange,
+  isLoss,
+  readAddressChanges,
+  readRecordChanges,
+  SERVICES_DIR,
+  unrecoveredLosses,
+} from './losses.ts'
 
 /** The list of health checks is not requested if the counts show that it has more entries than this. */
 const CHECKS_MAX = 5000
 /** The most services whose records are searched in the history. The rest are reported as unchecked. */
 export const SEARCHES_MAX = 100
 /** No new search starts after this much time, because each search may read the member's whole history. */
-const SEARCHING_MS_MAX = 1000
+const SEARCH_MS_MAX = 1000
 /** This many crashes in an hour are reported even while all instances are up. */
 const CRASH_LOOP_MIN = 3
 
@@ -22,34 +29,35 @@ interface ServiceCounts {
   readonly critical: number
   readonly draining: number
   /** Other services are nested in this service's directory, as `shop/db` is in `shop`. */
-  readonly hasOthersBelow: boolean
+  readonly hasNestedServices: boolean
 }
 
 /** The fields of a Consul health check that are used here. */
 type CheckJson = Readonly<Record<'ServiceName' | 'ServiceID' | 'Output' | 'Type', string>>
 
 export async function* checkServices(api: ApiReader): AsyncGenerator<CheckFinding> {
-  const services = await readCounts(api)
-  yield* checkUnlisted(api, services)
-  const [reasons, held] = await Promise.all([readReasons(api, services), readUnconfirmed(api, services)])
-  if (held === undefined) yield { unchecked: "which services have stopped renewing (the members' logs name them)" }
-  const others: ServiceCounts[] = []
+  const services = await readServiceCounts(api)
+  yield* checkServicesNotInMetrics(api, services)
+  const [reasons, unconfirmedChecks] = await Promise.all([readReasons(api, services), readUnconfirmed(api, services)])
+  if (unconfirmedChecks === undefined)
+    yield { unchecked: "which services have stopped renewing (the members' logs name them)" }
+  const remainingServices: ServiceCounts[] = []
   for (const service of services) {
     const { name, serving, critical, draining } = service
-    const unconfirmed = held?.get(name)?.length ?? 0
+    const unconfirmed = unconfirmedChecks?.get(name)?.length ?? 0
     if (unconfirmed > 0) yield unconfirmedItem(name, unconfirmed)
     else if (critical > 0 || (serving === 0 && draining > 0)) yield failingItem(service, reasons.get(name))
-    else others.push(service)
+    else remainingServices.push(service)
   }
   try {
-    yield* checkLosses(api, others)
+    yield* checkLosses(api, remainingServices)
   } catch (error) {
     if (!(error instanceof ReadError)) throw error
     yield { unchecked: `past crashes and expiries (${error.message})` }
   }
 }
 
-export async function readCounts(api: ApiReader): Promise<readonly ServiceCounts[]> {
+export async function readServiceCounts(api: ApiReader): Promise<readonly ServiceCounts[]> {
   const byName = Map.groupBy(await api.metric('muster_service_instances'), ({ labels }) => labels['service'] ?? '')
   const names = [...byName.keys()].sort()
   const nested = names.filter((name) => name.includes('/'))
@@ -61,12 +69,15 @@ export async function readCounts(api: ApiReader): Promise<readonly ServiceCounts
       serving: count('passing') + count('warning'),
       critical: count('critical'),
       draining: count('draining'),
-      hasOthersBelow: nested.some((other) => other.startsWith(`${name}/`)),
+      hasNestedServices: nested.some((other) => other.startsWith(`${name}/`)),
     }
   })
 }
 
-async function* checkUnlisted(api: ApiReader, listed: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
+async function* checkServicesNotInMetrics(
+  api: ApiReader,
+  listed: readonly ServiceCounts[],
+): AsyncGenerator<CheckFinding> {
   const totals = await api.metric('muster_services')
   if (totals.length === 0) throw new ReadError(404)
   const count = totals.reduce((sum, { value }) => sum + value, 0) - listed.length
@@ -80,14 +91,14 @@ async function* checkUnlisted(api: ApiReader, listed: readonly ServiceCounts[]):
 async function readReasons(api: ApiReader, services: readonly ServiceCounts[]): Promise<ReadonlyMap<string, string>> {
   const count = services.reduce((sum, { critical, draining }) => sum + critical + draining, 0)
   if (count === 0 || count > CHECKS_MAX) return new Map()
-  const checks = await api.json<readonly CheckJson[]>('/v1/health/state/critical').catch(() => undefined)
+  const checks = await api.getJson<readonly CheckJson[]>('/v1/health/state/critical').catch(() => undefined)
   const failed = checks?.filter(({ Type, Output }) => Type !== 'maintenance' && Output !== '')
   return new Map(failed?.map((check) => [check.ServiceName, `${check.ServiceID}: ${check.Output}`]))
 }
 
 /**
- * Unconfirmed instances by service, or undefined if they could not be read. The members' alarm is not enough, since it names only services
- * that guests may read.
+ * Unconfirmed instances by service, or undefined if they could not be read. An instance is unconfirmed if it has stopped renewing, but the
+ * members keep it listed. The members' alarm is not enough, since it names only services that guests may read.
  */
 async function readUnconfirmed(
   api: ApiReader,
@@ -96,29 +107,29 @@ async function readUnconfirmed(
   const [unconfirmed] = await api.metric('muster_instances_unconfirmed')
   if (!unconfirmed?.value) return new Map()
   if (services.reduce((sum, { serving }) => sum + serving, 0) > CHECKS_MAX) return undefined
-  const checks = await api.json<readonly CheckJson[]>('/v1/health/state/passing').catch(() => undefined)
-  const held = checks?.filter(({ Output }) => Output.startsWith('unconfirmed:'))
-  return held && Map.groupBy(held, ({ ServiceName }) => ServiceName)
+  const checks = await api.getJson<readonly CheckJson[]>('/v1/health/state/passing').catch(() => undefined)
+  const unconfirmedChecks = checks?.filter(({ Output }) => Output.startsWith('unconfirmed:'))
+  return unconfirmedChecks && Map.groupBy(unconfirmedChecks, ({ ServiceName }) => ServiceName)
 }
 
 function unconfirmedItem(name: string, count: number): AttentionItem {
   const text = `Service ${name} may be down: ${pluralize(count, 'instance')} stopped renewing, and members keep ${count === 1 ? 'it' : 'them'} listed`
   const steps = [
-    step('See which, and check their agents', 'discover', name, '--all'),
-    step('If they are dead', 'expire', name),
+    suggestStep('See which, and check their agents', 'discover', name, '--all'),
+    suggestStep('If they are dead', 'expire', name),
   ]
   return { topic: 'service', name, severity: 'critical', text, steps }
 }
 
 function failingItem({ name, serving, critical, draining }: ServiceCounts, reason: string | undefined): AttentionItem {
-  const steps = [step('See which fail, and read their logs', 'discover', name, '--all')]
+  const steps = [suggestStep('See which fail, and read their logs', 'discover', name, '--all')]
   const item = { topic: 'service', name, severity: serving === 0 ? 'critical' : 'warning', steps } as const
   if (critical === 0) {
     // With several instances, `undrain` needs an instance id.
     const next =
       draining === 1
-        ? step('Put it back', 'undrain', name)
-        : step('Choose one for muster undrain', 'discover', name, '--all')
+        ? suggestStep('Put it back', 'undrain', name)
+        : suggestStep('Choose one for muster undrain', 'discover', name, '--all')
     return { ...item, steps: [next], text: `Service ${name} gets no traffic: every instance is drained` }
   }
   const criticalSummary = `${critical} of ${pluralize(serving + critical + draining, 'instance')} ${critical === 1 ? 'is' : 'are'} critical`
@@ -129,21 +140,21 @@ function failingItem({ name, serving, critical, draining }: ServiceCounts, reaso
 async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
   if (services.length === 0) return
   const { nowMs } = api
-  const addresses = await addressChanges(api)
-  const suspects = services
+  const addresses = await readAddressChanges(api)
+  const candidates = services
     .map((service) => {
       const changes = addresses.get(service.name) ?? []
       const lastRemovalMs = changes.find(({ kind }) => kind !== 'written')?.atMs || 0
       // Search services that just became empty first, and services that have long been empty last.
       const rank = nowMs - lastRemovalMs >= HOUR_MS ? 2 : Math.sign(service.serving)
-      return { ...service, changes, leftMs: lastRemovalMs, rank }
+      return { ...service, changes, lastRemovalMs, rank }
     })
-    .filter(({ serving, leftMs: lastRemovalMs }) => serving === 0 || nowMs - lastRemovalMs < HOUR_MS)
-    .sort((one, other) => one.rank - other.rank || other.leftMs - one.leftMs)
+    .filter(({ serving, lastRemovalMs }) => serving === 0 || nowMs - lastRemovalMs < HOUR_MS)
+    .sort((one, other) => one.rank - other.rank || other.lastRemovalMs - one.lastRemovalMs)
   const undecided: ServiceCounts[] = []
-  for (const suspect of suspects) {
-    const item = lossItem(suspect, suspect.changes, nowMs)
-    if (item === undefined) undecided.push(suspect)
+  for (const candidate of candidates) {
+    const item = lossItem(candidate, candidate.changes, nowMs)
+    if (item === undefined) undecided.push(candidate)
     else yield item
   }
   yield* searchRecords(api, undecided)
@@ -151,19 +162,21 @@ async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]):
 
 /** An agent deletes the address both after a crash and after a clean stop. Only the instance record distinguishes the two. */
 async function* searchRecords(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
-  const endMs = performance.now() + SEARCHING_MS_MAX
-  for (const [done, service] of services.entries()) {
-    if (done === SEARCHES_MAX || performance.now() > endMs) {
-      yield { unchecked: `past crashes of ${pluralize(services.length - done, 'service')} (too many to look up)` }
+  const endMs = performance.now() + SEARCH_MS_MAX
+  for (const [searchedCount, service] of services.entries()) {
+    if (searchedCount === SEARCHES_MAX || performance.now() > endMs) {
+      yield {
+        unchecked: `past crashes of ${pluralize(services.length - searchedCount, 'service')} (too many to look up)`,
+      }
       return
     }
-    const item = lossItem(service, await recordChanges(api, service.name), api.nowMs)
+    const item = lossItem(service, await readRecordChanges(api, service.name), api.nowMs)
     if (item !== undefined) yield item
   }
 }
 
 function lossItem(
-  { name, serving, hasOthersBelow }: ServiceCounts,
+  { name, serving, hasNestedServices }: ServiceCounts,
   changes: readonly InstanceChange[],
   nowMs: number,
 ): AttentionItem | undefined {
@@ -171,15 +184,19 @@ function lossItem(
     const [last] = changes
     if (last === undefined || !isLoss(last)) return undefined
     const steps = [
-      step('Read its log, start it again, and check', 'discover', name, '--all'),
-      step('If it is retired', 'rm --recursive', (hasOthersBelow ? metaDirectory : serviceDirectory)(SERVICES, name)),
+      suggestStep('Read its log, start it again, and check', 'discover', name, '--all'),
+      suggestStep(
+        'If it is retired',
+        'rm --recursive',
+        (hasNestedServices ? metaDirectory : serviceDirectory)(SERVICES_DIR, name),
+      ),
     ]
     const text = `Service ${name} is down: no instance is left. ${lossText(last, nowMs)}`
     return { topic: 'service', name, severity: 'critical', text, steps }
   }
   const warning = (what: string, last: InstanceChange): AttentionItem => {
     const text = `Service ${name} ${what} in the last hour. ${lossText(last, nowMs)}`
-    const steps = [step("Read that instance's log, and see what runs now", 'discover', name, '--all')]
+    const steps = [suggestStep("Read that instance's log, and see what runs now", 'discover', name, '--all')]
     return { topic: 'service', name, severity: 'warning', text, steps }
   }
   const recent = changes.filter(({ atMs }) => nowMs - atMs < HOUR_MS)

@@ -20,17 +20,17 @@ export function userMayAccess(records: AuthRecords, user: User, { key, write, re
   if (user.roles === null) return false
   for (const name of user.roles) {
     if (name === ROOT) return true
-    const rules = records.rules(name)
+    const rules = records.compiledPermissions(name)
     if (rules === undefined) continue
     const patterns = write ? rules.write : rules.read
-    if (recursive ? patterns.coversBelow(key) : patterns.covers(key)) return true
+    if (recursive ? patterns.coversSubtree(key) : patterns.covers(key)) return true
   }
   return false
 }
 
 /** Whether a request without credentials is allowed. As in etcd, `recursive` requires no extra permission for guests. */
 export function guestMayAccess(records: AuthRecords, { key, write }: KeyAccessRequest): boolean {
-  const rules = records.rules(GUEST)
+  const rules = records.compiledPermissions(GUEST)
   return rules !== undefined && (write ? rules.write : rules.read).covers(key)
 }
 

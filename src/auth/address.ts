@@ -5,7 +5,7 @@
  */
 
 /** Returns the first 64 bits of an IPv6 address, and any other address unchanged. */
-export function clientOf(address: string): string {
+export function clientKeyOf(address: string): string {
   if (!address.includes(':') || address.startsWith('::ffff:')) return address
   const [head = '', tail = ''] = address.split('::', 2)
   const left = head === '' ? [] : head.split(':')

@@ -17,7 +17,7 @@ export const CHANGES_WAITING_MAX = 1_000
 export const TRIES_MAX = CHANGES_WAITING_MAX
 
 /** Why a write or read failed. `limit` names the queue limit that was reached, if that was the cause. */
-interface RequestFailure {
+interface AuthWriteFailure {
   readonly condition?: string
   readonly limit?: string
 }
@@ -25,9 +25,9 @@ interface RequestFailure {
 /** The member operations that a change needs. */
 export interface AuthWriter {
   /** `done` receives the store's result. Its `condition` is set for an operational failure, such as no leader or a full store. */
-  write(command: AuthCommand | AccessCommand, done: (result: { readonly ok: boolean } & RequestFailure) => void): void
+  write(command: AuthCommand | AccessCommand, done: (result: { readonly ok: boolean } & AuthWriteFailure) => void): void
   /** `done` receives undefined once this member's state is up to date. */
-  quorumRead(done: (refusal: RequestFailure | undefined) => void): void
+  quorumRead(done: (failure: AuthWriteFailure | undefined) => void): void
 }
 
 export interface ChangeRequest {
@@ -40,7 +40,7 @@ export interface ChangeRequest {
    * hashing is refused.
    */
   readonly hash?: ((done: (hash: string | undefined) => void) => void) | undefined
-  /** The change may need the `access` command, and the cluster's feature level supports that command. */
+  /** The change may need the `access` command (the newer variant of `auth`), and the cluster's feature level supports that command. */
   readonly needsAccessCommand?: boolean
 }
 
@@ -53,7 +53,7 @@ interface QueuedAuthChange {
 }
 
 /** Carries out one member's changes one at a time. If several were proposed at once, only the first could succeed. */
-export class Administration {
+export class AuthAdministration {
   readonly #records: AuthRecords
   readonly #member: AuthWriter
   readonly #waiting: QueuedAuthChange[] = []
@@ -72,7 +72,7 @@ export class Administration {
       const decision = enforceTotalLength(this.#records, decide(passwordHash))
       const isChange = decision.kind === 'change'
       if (isChange && hash !== undefined && passwordHash === '') {
-        hash((fresh) => (fresh === undefined ? done('busy') : attempt(fresh)))
+        hash((newHash) => (newHash === undefined ? done('busy') : attempt(newHash)))
         return
       }
       const prevAuthIndex = this.#records.index
@@ -96,7 +96,7 @@ export class Administration {
         while (!this.#isWriting && this.#waiting.length > 0) this.#waiting.shift()?.attempt()
       })
     }
-    this.#member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(toFailureResult(refusal))))
+    this.#member.quorumRead((failure) => (failure === undefined ? attempt('') : done(toFailureResult(failure))))
   }
 
   #enqueue(change: QueuedAuthChange): void {
@@ -105,7 +105,7 @@ export class Administration {
   }
 }
 
-function toFailureResult({ condition, limit }: RequestFailure): AuthChangeResult {
+function toFailureResult({ condition, limit }: AuthWriteFailure): AuthChangeResult {
   if (condition === 'MUSTER_NO_SPACE' || condition === 'MUSTER_NO_MEMORY')
     return refuse(500, 'the store is full: delete keys, users or tokens, or give the members more room')
   return limit === undefined ? 'failed' : refuse(500, `too many requests wait (${limit} reached): try again shortly`)

@@ -20,7 +20,7 @@ export interface AuthChange {
   readonly status: 200 | 201
   readonly puts: readonly AuthPut[]
   /** The record to return in the response body, or undefined for an empty body. */
-  readonly shown: { readonly user: User } | { readonly role: Role } | undefined
+  readonly responseRecord: { readonly user: User } | { readonly role: Role } | undefined
 }
 
 export type AuthDecision = AuthRejection | AuthChange
@@ -44,10 +44,14 @@ export function refuseInStore(status: number, message: string): AuthRejection {
 }
 
 /** Returns an accepted change, or a refusal if a record would be too large. */
-export function change(status: 200 | 201, puts: readonly AuthPut[], shown: AuthChange['shown']): AuthDecision {
+export function acceptChange(
+  status: 200 | 201,
+  puts: readonly AuthPut[],
+  responseRecord: AuthChange['responseRecord'],
+): AuthDecision {
   if (puts.some(({ value }) => (value?.length ?? 0) > RECORD_LENGTH_MAX))
     return refuse(413, 'auth: The record is too large')
-  return { kind: 'change', status, puts, shown }
+  return { kind: 'change', status, puts, responseRecord }
 }
 
 /**
@@ -55,7 +59,7 @@ export function change(status: 200 | 201, puts: readonly AuthPut[], shown: AuthC
  */
 export function enforceTotalLength(records: AuthRecords, decision: AuthDecision): AuthDecision {
   if (decision.kind !== 'change') return decision
-  const { before, after } = records.lengthWith(decision.puts)
+  const { before, after } = records.totalLengthWith(decision.puts)
   if (after <= Math.max(before, TOTAL_LENGTH_MAX)) return decision
   return refuse(
     413,

@@ -5,7 +5,7 @@
  */
 import type { AccessJson } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
-import { type AuthDecision, type AuthRejection, change, RECORDS_MAX, refuse, refuseTooMany } from './decision.ts'
+import { type AuthDecision, type AuthRejection, acceptChange, RECORDS_MAX, refuse, refuseTooMany } from './decision.ts'
 import { type AuthRecords, GUEST, putRole, putUser, ROOT, sortedNames } from './records.ts'
 import { refuseBuiltIn } from './roles.ts'
 import { refuseNestedServices } from './services.ts'
@@ -17,7 +17,7 @@ export interface DeclaredAccess extends AccessJson {
 }
 
 /** @param caller The requesting user. Undefined while authentication is disabled. */
-export function decideDeclared(
+export function decideDeclaredAccess(
   records: AuthRecords,
   declared: DeclaredAccess,
   caller: string | undefined,
@@ -29,8 +29,8 @@ export function decideDeclared(
   }
   // Without a `guest` role, enabling authentication would give guests full access.
   if (declared.prune && !roles.has(GUEST)) roles.set(GUEST, { role: GUEST, read: [], write: [] })
-  const undeclared = (names: readonly string[], named: ReadonlyMap<string, unknown>): ReadonlySet<string> =>
-    new Set(declared.prune ? names.filter((name) => name !== ROOT && !named.has(name)) : [])
+  const undeclared = (names: readonly string[], declaredByName: ReadonlyMap<string, unknown>): ReadonlySet<string> =>
+    new Set(declared.prune ? names.filter((name) => name !== ROOT && !declaredByName.has(name)) : [])
   const removed = { users: undeclared(records.userNames(), users), roles: undeclared(records.roleNames(), roles) }
 
   const exists = (role: string): boolean =>
@@ -49,19 +49,20 @@ export function decideDeclared(
   if (builtIn !== undefined) return refuseBuiltIn(builtIn)
 
   const added = new Set([...roles.keys()].filter((name) => records.role(name) === undefined))
-  const nested = refuseNestedServices(
+  const nestingRefusal = refuseNestedServices(
     [...new Set([...records.roleNames(), ...roles.keys()])].filter(exists).map((role) => ({
       role,
       write: (roles.get(role) ?? records.role(role)?.permissions.kv)?.write ?? null,
       isNew: added.has(role),
     })),
   )
-  if (nested !== undefined) return nested
+  if (nestingRefusal !== undefined) return nestingRefusal
   // User records may still name a deleted role. Those users must not gain a new role of the same name.
   for (const user of added.size === 0 ? [] : records.userNames()) {
-    const held = records.user(user)?.roles ?? []
-    const kept = held.filter((role) => !added.has(role))
-    if (kept.length < held.length && !users.has(user) && !removed.users.has(user)) users.set(user, kept)
+    const currentRoles = records.user(user)?.roles ?? []
+    const keptRoles = currentRoles.filter((role) => !added.has(role))
+    if (keptRoles.length < currentRoles.length && !users.has(user) && !removed.users.has(user))
+      users.set(user, keptRoles)
   }
 
   const puts: AuthPut[] = []
@@ -86,17 +87,19 @@ export function decideDeclared(
       roles,
       removed.roles,
     ) ??
-    change(200, [...puts, ...removals, ...revokeTokensOf(records, removed.users)], undefined)
+    acceptChange(200, [...puts, ...removals, ...revokeTokensOf(records, removed.users)], undefined)
   )
 }
 
 function refuseIfTooMany(
   what: 'users' | 'roles',
-  present: readonly string[],
-  named: ReadonlyMap<string, unknown>,
+  existingNames: readonly string[],
+  declaredByName: ReadonlyMap<string, unknown>,
   removed: ReadonlySet<string>,
 ): AuthRejection | undefined {
-  return new Set([...present, ...named.keys()]).size - removed.size > RECORDS_MAX ? refuseTooMany(what) : undefined
+  return new Set([...existingNames, ...declaredByName.keys()]).size - removed.size > RECORDS_MAX
+    ? refuseTooMany(what)
+    : undefined
 }
 
 function sortedUnique(names: readonly string[] | null): readonly string[] {

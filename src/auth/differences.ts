@@ -29,14 +29,14 @@ function compare<T>(
   after: T | undefined,
   partsOf: (record: T) => readonly string[],
 ): AccessChangeJson {
-  const [had, has] = [new Set(before && partsOf(before)), new Set(after && partsOf(after))]
+  const [partsBefore, partsAfter] = [new Set(before && partsOf(before)), new Set(after && partsOf(after))]
   const action = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed'
   return {
     kind,
     name,
     action,
-    gains: [...has].filter((part) => !had.has(part)),
-    losses: [...had].filter((part) => !has.has(part)),
+    gains: [...partsAfter].filter((part) => !partsBefore.has(part)),
+    losses: [...partsBefore].filter((part) => !partsAfter.has(part)),
   }
 }
 

@@ -2,7 +2,7 @@
  * Decides requests to enable and disable authentication, with etcd's rules and messages. Pure.
  */
 import type { AuthPut } from '../store/commands/command.ts'
-import { type AuthDecision, change, refuse } from './decision.ts'
+import { type AuthDecision, acceptChange, refuse } from './decision.ts'
 import { type AuthRecords, GUEST, GUEST_ROLE, putRole, putToken, putUser, ROOT } from './records.ts'
 import { tokenIdOf } from './token-text.ts'
 
@@ -11,30 +11,31 @@ export function decideEnable(records: AuthRecords): AuthDecision {
   if (records.enabled) return refuse(409, 'auth: already enabled')
   if (records.user(ROOT) === undefined) return refuse(409, 'auth: No root user available, please create one')
   const guest = records.role(GUEST) === undefined ? [putRole(GUEST_ROLE)] : []
-  return change(200, [...guest, { key: 'enabled', value: 'true' }], undefined)
+  return acceptChange(200, [...guest, { key: 'enabled', value: 'true' }], undefined)
 }
 
 /** DELETE `/v2/auth/enable`. */
-export function decideDisable(records: AuthRecords, isEnforced = false): AuthDecision {
-  if (isEnforced) return refuse(403, 'auth: this member runs with --enforce-login: start the members without it first')
+export function decideDisable(records: AuthRecords, isLoginEnforced = false): AuthDecision {
+  if (isLoginEnforced)
+    return refuse(403, 'auth: this member runs with --enforce-login: start the members without it first')
   if (!records.enabled) return refuse(409, 'auth: already disabled')
-  return change(200, [{ key: 'enabled', value: 'false' }], undefined)
+  return acceptChange(200, [{ key: 'enabled', value: 'false' }], undefined)
 }
 
 /** Whether guests may read or write every key, as they may after a plain `auth enable`. */
 export function isOpenToGuests(records: AuthRecords): boolean {
-  const rules = records.rules(GUEST)
-  return !records.enabled || (rules !== undefined && (rules.read.coversBelow('/') || rules.write.coversBelow('/')))
+  const rules = records.compiledPermissions(GUEST)
+  return !records.enabled || (rules !== undefined && (rules.read.coversSubtree('/') || rules.write.coversSubtree('/')))
 }
 
 /**
- * Computes the writes that secure a cluster for the administrator of its configuration folder: root gets the administrator's token, guests
- * lose their access, and authentication is enabled. Passwords are kept, as are narrower rights that guests were given while authentication
- * was enabled.
+ * Computes the writes that secure a cluster with the administrator's token that `muster init` generated: root gets that token, guests lose
+ * their access, and authentication is enabled. Passwords are kept, as are narrower rights that guests were given while authentication was
+ * enabled.
  *
- * @param token Not added if root got another token after `sinceMs`, because this token may have been revoked.
+ * The token is not added if root got another token after `sinceMs`, because it may have been revoked.
  */
-export function decideSecuring(
+export function putsToSecureCluster(
   records: AuthRecords,
   { hash, sinceMs }: { readonly hash: string; readonly sinceMs: number },
   nowMs: number,

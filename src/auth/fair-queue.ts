@@ -44,16 +44,16 @@ export class FairQueue {
    * @param drop Called instead of `work` if the job is evicted for another address.
    */
   add(address: string, work: FairQueueJob, drop: () => void): boolean {
-    const own = this.#waiting.get(address)
-    if (own === undefined) {
+    const addressQueue = this.#waiting.get(address)
+    if (addressQueue === undefined) {
       const isFull = this.#running >= this.#limits.runningMax && this.#waitingCount >= this.#limits.waitingMax
       if (isFull && !this.#evictOne()) return false
       this.#waiting.set(address, [{ work, drop }])
       this.#ready.push(address)
     } else {
       const { waitingMax, waitingPerAddressMax } = this.#limits
-      if (this.#waitingCount >= waitingMax || own.length >= waitingPerAddressMax) return false
-      own.push({ work, drop })
+      if (this.#waitingCount >= waitingMax || addressQueue.length >= waitingPerAddressMax) return false
+      addressQueue.push({ work, drop })
     }
     this.#waitingCount += 1
     this.#startJobs()

@@ -1,4 +1,7 @@
-/** Names the records that a caller's rights depend on, so that the store can refuse a write after one has changed (`store/commands/fence.ts`). */
+/**
+ * Builds the fence of a write: the list of auth records that the caller's rights depend on. The store refuses the write if one of them has
+ * changed (`store/commands/fence.ts`).
+ */
 import type { Fence } from '../store/commands/command.ts'
 import type { AuthKey } from '../store/tree/auth-table.ts'
 import { isRoot } from './access.ts'

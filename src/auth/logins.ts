@@ -8,7 +8,7 @@
  * parsed.
  */
 import { hash as digest, randomBytes } from 'node:crypto'
-import { clientOf } from './address.ts'
+import { clientKeyOf } from './address.ts'
 import { type BasicCredentials, formatBasic, parseBasic } from './basic.ts'
 import { FairQueue, type FairQueueLimits } from './fair-queue.ts'
 import { checkPassword, DUMMY_HASH, hashPassword } from './password.ts'
@@ -41,7 +41,7 @@ interface CachedLogin {
 }
 
 interface LoginWaiter {
-  readonly isGone: () => boolean
+  readonly isCancelled: () => boolean
   readonly done: (login: LoginResult) => void
 }
 
@@ -81,7 +81,7 @@ export class Logins {
   }
 
   /** Returns the user of a valid cached login, if the header is in canonical form. Never hashes or queues anything. */
-  cached(header: string): User | undefined {
+  cachedUser(header: string): User | undefined {
     return this.#getCached(this.#keyOf(header))
   }
 
@@ -89,13 +89,14 @@ export class Logins {
    * Authenticates an `Authorization` header.
    *
    * @param address The client's address. Each address gets one check at a time.
-   * @param isGone Whether the caller no longer needs the result.
-   * @param done Called once: synchronously if the login is cached or malformed, otherwise later. Not called if the caller is gone by then.
+   * @param isCancelled Whether the caller no longer needs the result.
+   * @param done Called once: synchronously if the login is cached or malformed, otherwise later. Not called if the request is cancelled by
+   * then.
    */
-  find(header: string, address: string, isGone: () => boolean, done: (login: LoginResult) => void): void {
-    const known = this.cached(header)
-    if (known !== undefined) {
-      done(known)
+  authenticate(header: string, address: string, isCancelled: () => boolean, done: (login: LoginResult) => void): void {
+    const cachedLogin = this.cachedUser(header)
+    if (cachedLogin !== undefined) {
+      done(cachedLogin)
       return
     }
     const credentials = parseBasic(header)
@@ -105,21 +106,21 @@ export class Logins {
     }
     const canonical = formatBasic(credentials)
     const key = this.#keyOf(canonical)
-    const same = canonical === header ? undefined : this.#getCached(key)
-    if (same !== undefined) done(same)
-    else this.#enqueue(key, credentials, clientOf(address), { isGone, done })
+    const canonicalLogin = canonical === header ? undefined : this.#getCached(key)
+    if (canonicalLogin !== undefined) done(canonicalLogin)
+    else this.#enqueue(key, credentials, clientKeyOf(address), { isCancelled, done })
   }
 
   /** Hashes a new password through the fair queue. @param done Receives undefined if the queue is full or hashing fails. */
   hash(password: string, address: string, done: (hash: string | undefined) => void): void {
     const bytes = Buffer.from(password)
-    const hashing = (finished: () => void): void => {
+    const hashJob = (finished: () => void): void => {
       hashPassword(bytes, (error, hash) => {
         finished()
         done(error === null ? hash : undefined)
       })
     }
-    if (!this.#queue.add(clientOf(address), hashing, () => done(undefined))) done(undefined)
+    if (!this.#queue.add(clientKeyOf(address), hashJob, () => done(undefined))) done(undefined)
   }
 
   #keyOf(header: string): string {
@@ -137,36 +138,36 @@ export class Logins {
   }
 
   #enqueue(key: string, { user, password }: BasicCredentials, address: string, waiting: LoginWaiter): void {
-    const ofAddress = this.#requestsByAddress.get(address) ?? 0
-    if (this.#requests >= this.#limits.requestsMax || ofAddress >= this.#limits.requestsPerAddressMax) {
+    const addressRequests = this.#requestsByAddress.get(address) ?? 0
+    if (this.#requests >= this.#limits.requestsMax || addressRequests >= this.#limits.requestsPerAddressMax) {
       waiting.done('busy')
       return
     }
     // The same login from another address is queued separately, so that an address with a long queue does not delay other addresses.
     const pendingKey = `${key} ${address}`
-    const others = this.#pending.get(pendingKey)
-    if (others !== undefined) {
-      this.#count(address, 1)
-      others.waiting.push(waiting)
+    const pending = this.#pending.get(pendingKey)
+    if (pending !== undefined) {
+      this.#adjustRequestCount(address, 1)
+      pending.waiting.push(waiting)
       return
     }
     this.#pending.set(pendingKey, { address, waiting: [waiting] })
-    this.#count(address, 1)
+    this.#adjustRequestCount(address, 1)
     const verify = (finished: () => void): void => this.#verify(key, pendingKey, user, password, finished)
     const refuse = (): void => this.#complete(pendingKey, 'busy')
     if (!this.#queue.add(address, verify, refuse)) refuse()
   }
 
   #verify(key: string, pendingKey: string, name: string, password: Buffer, finished: () => void): void {
-    if (this.#pending.get(pendingKey)?.waiting.every(({ isGone }) => isGone()) !== false) {
+    if (this.#pending.get(pendingKey)?.waiting.every(({ isCancelled }) => isCancelled()) !== false) {
       this.#complete(pendingKey, 'wrong')
       setImmediate(finished)
       return
     }
     // The login may have been verified for another address while this check was queued.
-    const known = this.#getCached(key)
-    if (known !== undefined) {
-      this.#complete(pendingKey, known)
+    const cachedLogin = this.#getCached(key)
+    if (cachedLogin !== undefined) {
+      this.#complete(pendingKey, cachedLogin)
       setImmediate(finished)
       return
     }
@@ -191,18 +192,18 @@ export class Logins {
   }
 
   #complete(pendingKey: string, login: LoginResult): void {
-    const checking = this.#pending.get(pendingKey)
-    if (checking === undefined) return
-    const { address, waiting } = checking
+    const pending = this.#pending.get(pendingKey)
+    if (pending === undefined) return
+    const { address, waiting } = pending
     this.#pending.delete(pendingKey)
-    this.#count(address, -waiting.length)
-    for (const { isGone, done } of waiting) if (!isGone()) done(login)
+    this.#adjustRequestCount(address, -waiting.length)
+    for (const { isCancelled, done } of waiting) if (!isCancelled()) done(login)
   }
 
-  #count(address: string, change: number): void {
+  #adjustRequestCount(address: string, change: number): void {
     this.#requests += change
-    const now = (this.#requestsByAddress.get(address) ?? 0) + change
-    if (now === 0) this.#requestsByAddress.delete(address)
-    else this.#requestsByAddress.set(address, now)
+    const newCount = (this.#requestsByAddress.get(address) ?? 0) + change
+    if (newCount === 0) this.#requestsByAddress.delete(address)
+    else this.#requestsByAddress.set(address, newCount)
   }
 }

@@ -4,14 +4,14 @@
  * `muster user passwd root --data-dir` writes a request file with the new password's hash, never the password. This module defines that
  * file, its expiry and the resulting change. The member picks the file up in `server/recovery/`.
  */
-import { type AuthDecision, change, refuseInStore } from './decision.ts'
+import { type AuthDecision, acceptChange, refuseInStore } from './decision.ts'
 import { hashPassword } from './password.ts'
 import { type AuthRecords, putUser, ROOT } from './records.ts'
 
 /** The request file, in the data directory next to the database. */
-export const REQUEST_FILE = 'root-password.json'
+export const RESET_REQUEST_FILE = 'root-password.json'
 /** A request expires after this long, so that a forgotten file cannot restore an old password. */
-export const REQUEST_MS_MAX = 3_600_000
+export const RESET_REQUEST_MS_MAX = 3_600_000
 
 /** The content of the request file. */
 export interface PasswordResetRequest {
@@ -33,18 +33,18 @@ export function formatResetRequest(password: string, nowMs: number): Promise<str
 /** Parses a request file. Returns undefined if it is malformed or has expired. */
 export function parseResetRequest(text: string, nowMs: number): PasswordResetRequest | undefined {
   try {
-    const { hash, askedMs } = JSON.parse(text) as Partial<PasswordResetRequest>
-    if (typeof hash !== 'string' || !hash.startsWith('$scrypt$') || typeof askedMs !== 'number') return undefined
-    return Math.abs(nowMs - askedMs) <= REQUEST_MS_MAX ? { hash, askedMs } : undefined
+    const { hash, askedMs: requestedAtMs } = JSON.parse(text) as Partial<PasswordResetRequest>
+    if (typeof hash !== 'string' || !hash.startsWith('$scrypt$') || typeof requestedAtMs !== 'number') return undefined
+    return Math.abs(nowMs - requestedAtMs) <= RESET_REQUEST_MS_MAX ? { hash, askedMs: requestedAtMs } : undefined
   } catch {
     return undefined
   }
 }
 
 /** Sets root's password hash. Creates the root user if damage or an import has left none, since there is no other way to create it. */
-export function decideRootHash(records: AuthRecords, hash: string): AuthDecision {
+export function decideRootPasswordReset(records: AuthRecords, hash: string): AuthDecision {
   const old = records.user(ROOT)
   if (old?.hash === hash) return refuseInStore(409, 'auth: root has this password already')
   const user = { user: ROOT, hash, roles: old?.roles ?? [ROOT] }
-  return change(200, [putUser(user)], { user })
+  return acceptChange(200, [putUser(user)], { user })
 }

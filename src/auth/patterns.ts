@@ -39,11 +39,11 @@ export class PatternSet {
    */
   covers(key: string): boolean {
     // Check prefixes first, because a Set lookup makes V8 copy the key into its string table.
-    return this.coversBelow(key) || this.#keys.has(key)
+    return this.coversSubtree(key) || this.#keys.has(key)
   }
 
   /** Whether a pattern matches a key and everything below it. Only a pattern that ends in `*` can. */
-  coversBelow(key: string): boolean {
+  coversSubtree(key: string): boolean {
     const prefixes = this.#prefixes
     let low = 0
     let high = prefixes.length

@@ -16,5 +16,5 @@ export interface AuthSource {
   names(section: AuthSection): readonly string[]
   count(section: AuthSection): number
   /** The total length of the section's records. */
-  lengthOf(section: AuthSection): number
+  totalLength(section: AuthSection): number
 }

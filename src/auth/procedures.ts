@@ -51,7 +51,7 @@ export async function userExists(client: AuthClient, user: string): Promise<bool
 }
 
 /** Returns undefined if there is no such role. */
-export async function rightsOf(client: AuthClient, role: string): Promise<RolePermissions | undefined> {
+export async function fetchRolePermissions(client: AuthClient, role: string): Promise<RolePermissions | undefined> {
   try {
     const found = (await client.request('GET', ['roles', role])) as {
       readonly permissions?: { readonly kv?: RolePermissions }
@@ -89,7 +89,7 @@ export async function createRole(
 
 /** Revokes a role from all users and deletes it, so that they do not regain it if any client recreates it. */
 export async function deleteRole(client: AuthClient, role: string): Promise<void> {
-  // This request makes the member catch up.
+  // This request makes the member catch up with the leader.
   await userExists(client, 'root')
   // The server refuses to delete a built-in role, which must then stay with its holders.
   const { roles } = (await client.request('GET', ['roles'])) as { readonly roles?: readonly { role: string }[] | null }
@@ -105,7 +105,7 @@ export async function deleteRole(client: AuthClient, role: string): Promise<void
  */
 export async function revokeFullGuestAccess(client: AuthClient): Promise<boolean> {
   const role = 'guest'
-  const rights = await rightsOf(client, role)
+  const rights = await fetchRolePermissions(client, role)
   const isOpen = rights !== undefined && coversAllKeys(rights)
   // Without a role of that name, enabling would create one with all rights.
   if (rights === undefined) await createRole(client, role)

@@ -71,7 +71,7 @@ const BUILT_IN = new Map<string, Role>(
     { role: BUILT_IN_ROLES.discovery, permissions: { kv: { read: [...SERVICES, '/skydns', '/skydns/*'], write: [] } } },
   ].map((role) => [role.role, role]),
 )
-const BUILT_IN_RULES = new Map([...BUILT_IN].map(([name, role]) => [name, rulesOf(role)]))
+const BUILT_IN_PERMISSIONS = new Map([...BUILT_IN].map(([name, role]) => [name, compilePermissions(role)]))
 /** The guest role that enabling authentication creates if there is none. */
 export const GUEST_ROLE: Role = { role: GUEST, permissions: FULL_ACCESS }
 
@@ -105,7 +105,7 @@ export class AuthRecords {
   #index = 0
   readonly #users = new Map<string, User | undefined>()
   readonly #roles = new Map<string, Role | undefined>()
-  readonly #rules = new Map<string, CompiledPermissions | undefined>()
+  readonly #compiledPermissions = new Map<string, CompiledPermissions | undefined>()
   readonly #tokens = new Map<string, Token | undefined>()
 
   /** @param source Returns the current source, which may be a different object after a snapshot is installed. */
@@ -147,8 +147,10 @@ export class AuthRecords {
   }
 
   /** The compiled permissions of a role other than root. */
-  rules(name: string): CompiledPermissions | undefined {
-    return this.#read(this.#rules, 'roles', name, readRules) ?? BUILT_IN_RULES.get(name)
+  compiledPermissions(name: string): CompiledPermissions | undefined {
+    return (
+      this.#read(this.#compiledPermissions, 'roles', name, readCompiledPermissions) ?? BUILT_IN_PERMISSIONS.get(name)
+    )
   }
 
   /** Sorted. */
@@ -166,9 +168,9 @@ export class AuthRecords {
   }
 
   /** The length of the records of all users and roles, now and after these puts. */
-  lengthWith(puts: readonly AuthPut[]): { readonly before: number; readonly after: number } {
+  totalLengthWith(puts: readonly AuthPut[]): { readonly before: number; readonly after: number } {
     const source = this.#source()
-    const before = source.lengthOf('users') + source.lengthOf('roles')
+    const before = source.totalLength('users') + source.totalLength('roles')
     let after = before
     for (const { key, value = '' } of puts) {
       const [section, name = ''] = key.split('/')
@@ -187,7 +189,7 @@ export class AuthRecords {
     if (source.index !== this.#index) {
       this.#users.clear()
       this.#roles.clear()
-      this.#rules.clear()
+      this.#compiledPermissions.clear()
       this.#tokens.clear()
       this.#index = source.index
     }
@@ -216,10 +218,10 @@ function readToken(text: string): Token {
   return JSON.parse(text) as Token
 }
 
-function readRules(text: string): CompiledPermissions {
-  return rulesOf(readRole(text))
+function readCompiledPermissions(text: string): CompiledPermissions {
+  return compilePermissions(readRole(text))
 }
 
-function rulesOf({ permissions: { kv } }: Role): CompiledPermissions {
+function compilePermissions({ permissions: { kv } }: Role): CompiledPermissions {
   return { read: new PatternSet(kv.read), write: new PatternSet(kv.write) }
 }

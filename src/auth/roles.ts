@@ -4,7 +4,7 @@
 import {
   type AuthDecision,
   type AuthRejection,
-  change,
+  acceptChange,
   RECORDS_MAX,
   refuse,
   refuseInStore,
@@ -24,13 +24,13 @@ export interface RoleInput {
 /** PUT `/v2/auth/roles/NAME`. @param name The name in the URL. */
 export function decideRolePut(records: AuthRecords, name: string, input: RoleInput): AuthDecision {
   if (input.role !== name) return refuse(400, 'Role JSON name does not match the name in the URL')
-  const creates = isEmpty(input.grant) && isEmpty(input.revoke)
-  if (!creates && !isEmpty(input.permissions)) {
+  const isCreate = isEmpty(input.grant) && isEmpty(input.revoke)
+  if (!isCreate && !isEmpty(input.permissions)) {
     return refuse(400, 'Role JSON contains both permissions and grant/revoke')
   }
   if (records.isBuiltIn(name)) return refuseBuiltIn(name)
   const old = records.role(name)
-  if (!creates) return old === undefined ? refuse(404, `auth: Role ${name} does not exist.`) : update(old, input)
+  if (!isCreate) return old === undefined ? refuse(404, `auth: Role ${name} does not exist.`) : update(old, input)
   if (old !== undefined) return refuseInStore(409, `auth: Role ${name} already exists.`)
   if (records.count('roles') >= RECORDS_MAX) return refuseTooMany('roles')
   const role: Role = {
@@ -39,14 +39,14 @@ export function decideRolePut(records: AuthRecords, name: string, input: RoleInp
     ...(input.grant === undefined ? {} : { grant: input.grant }),
     ...(input.revoke === undefined ? {} : { revoke: input.revoke }),
   }
-  return change(201, [putRole(role)], { role })
+  return acceptChange(201, [putRole(role)], { role })
 }
 
 /** DELETE `/v2/auth/roles/NAME`. */
 export function decideRoleDelete(records: AuthRecords, name: string): AuthDecision {
   if (records.isBuiltIn(name)) return refuseBuiltIn(name)
   if (records.role(name) === undefined) return refuseInStore(404, `auth: Role ${name} doesn't exist.`)
-  return change(200, [{ key: `roles/${name}`, value: undefined }], undefined)
+  return acceptChange(200, [{ key: `roles/${name}`, value: undefined }], undefined)
 }
 
 export function refuseBuiltIn(name: string): AuthRejection {
@@ -58,12 +58,13 @@ function update(old: Role, input: RoleInput): AuthDecision {
   let { read, write } = old.permissions.kv
   if (input.grant !== undefined) {
     const { kv } = input.grant
-    const readers = grantPatterns(read, kv.read)
-    if (typeof readers === 'string') return refuse(409, `auth: Granting duplicate read permission ${readers}`)
-    const writers = grantPatterns(write, kv.write)
-    if (typeof writers === 'string') return refuse(409, `auth: Granting duplicate write permission ${writers}`)
-    read = readers
-    write = writers
+    const readPatterns = grantPatterns(read, kv.read)
+    if (typeof readPatterns === 'string') return refuse(409, `auth: Granting duplicate read permission ${readPatterns}`)
+    const writePatterns = grantPatterns(write, kv.write)
+    if (typeof writePatterns === 'string')
+      return refuse(409, `auth: Granting duplicate write permission ${writePatterns}`)
+    read = readPatterns
+    write = writePatterns
   }
   if (input.revoke !== undefined) {
     read = revokePatterns(read, input.revoke.kv.read)
@@ -73,7 +74,7 @@ function update(old: Role, input: RoleInput): AuthDecision {
   if (JSON.stringify(role) === JSON.stringify(old)) {
     return refuse(400, 'auth: Role not updated. Use grant/revoke to update the role.')
   }
-  return change(200, [putRole(role)], { role })
+  return acceptChange(200, [putRole(role)], { role })
 }
 
 /** Returns the sorted list with the patterns added, or the first pattern that is already in the list. */

@@ -6,7 +6,7 @@
 import { TOKEN_PATTERN } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
 import { parseBasic } from './basic.ts'
-import { type AuthDecision, change, refuse } from './decision.ts'
+import { type AuthDecision, acceptChange, refuse } from './decision.ts'
 import { type AuthRecords, putToken, ROOT, type Token } from './records.ts'
 import { hashToken, tokenIdOf } from './token-text.ts'
 
@@ -60,10 +60,10 @@ export function hasExpired({ expiresMs }: Token, nowMs: number): boolean {
 export function decideTokenAdd(records: AuthRecords, token: Token): AuthDecision {
   if (records.user(token.user) === undefined) return refuse(404, `there is no user "${token.user}": add it first`)
   if (records.token(token.id) !== undefined) return refuse(409, 'another token has the same id: try again')
-  if (records.count('tokens') < TOKENS_MAX) return change(201, [putToken(token)], undefined)
+  if (records.count('tokens') < TOKENS_MAX) return acceptChange(201, [putToken(token)], undefined)
   const expired = records.tokens().filter((old) => hasExpired(old, token.createdMs))
   if (expired.length === 0) return refuse(403, `there are ${TOKENS_MAX} tokens, which is the limit: revoke some`)
-  return change(201, [...expired.map(deleteTokenPut), putToken(token)], undefined)
+  return acceptChange(201, [...expired.map(deleteTokenPut), putToken(token)], undefined)
 }
 
 export function decideTokenRevoke(records: AuthRecords, id: string, nowMs: number): AuthDecision {
@@ -73,7 +73,7 @@ export function decideTokenRevoke(records: AuthRecords, id: string, nowMs: numbe
   if (isUsable(token) && records.user(ROOT)?.hash === '' && records.tokens().filter(isUsable).length === 1) {
     return refuse(409, 'this is the only way for root to log in: add another token for root first')
   }
-  return change(200, [deleteTokenPut(token)], undefined)
+  return acceptChange(200, [deleteTokenPut(token)], undefined)
 }
 
 /** The puts that revoke all tokens of deleted users. Otherwise a later user of the same name would inherit the tokens. */

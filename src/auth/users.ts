@@ -2,7 +2,7 @@
  * Decides PUT and DELETE requests for a user, with etcd's statuses and order of checks. Pure.
  */
 import { TOKEN_PATTERN } from '../api.ts'
-import { type AuthDecision, change, RECORDS_MAX, refuse, refuseInStore, refuseTooMany } from './decision.ts'
+import { type AuthDecision, acceptChange, RECORDS_MAX, refuse, refuseInStore, refuseTooMany } from './decision.ts'
 import { type AuthRecords, putUser, ROOT, sortedNames, type User } from './records.ts'
 import { revokeTokensOf } from './tokens.ts'
 
@@ -31,12 +31,12 @@ export function decideUserPut(
 ): AuthDecision {
   if (input.user !== name) return refuse(400, 'User JSON name does not match the name in the URL')
   if (TOKEN_PATTERN.test(input.password)) return refuse(400, 'auth: A token cannot be set as a password')
-  const grants = isNonEmpty(input.grant) || isNonEmpty(input.revoke)
-  if (grants && isNonEmpty(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
+  const hasGrantOrRevoke = isNonEmpty(input.grant) || isNonEmpty(input.revoke)
+  if (hasGrantOrRevoke && isNonEmpty(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
   const old = records.user(name)
   if (prevExist === false && old !== undefined) return refuse(409, `auth: User ${name} already exists.`)
   if (prevExist === true && old === undefined) return refuse(404, `auth: User ${name} does not exist.`)
-  if (!grants && (isNonEmpty(input.roles) || old === undefined)) return create(records, input, hash, old)
+  if (!hasGrantOrRevoke && (isNonEmpty(input.roles) || old === undefined)) return create(records, input, hash, old)
   return old === undefined ? refuse(404, `auth: User ${name} does not exist.`) : update(old, input, hash)
 }
 
@@ -44,7 +44,7 @@ export function decideUserPut(
 export function decideUserDelete(records: AuthRecords, name: string): AuthDecision {
   if (records.enabled && name === ROOT) return refuse(403, 'auth: Cannot delete root user while auth is enabled.')
   if (records.user(name) === undefined) return refuseInStore(404, `auth: User ${name} does not exist`)
-  return change(
+  return acceptChange(
     200,
     [{ key: `users/${name}`, value: undefined }, ...revokeTokensOf(records, new Set([name]))],
     undefined,
@@ -56,11 +56,12 @@ function create(records: AuthRecords, input: UserInput, hash: string, old: User 
   if (password === '') return refuse(400, `auth: Cannot create user ${name} with an empty password`)
   if (old !== undefined) return refuseInStore(409, `auth: User ${name} already exists.`)
   if (records.count('users') >= RECORDS_MAX) return refuseTooMany('users')
-  const given = input.roles ?? null
-  const roles = name === ROOT && given?.includes(ROOT) !== true ? [...(given ?? []), ROOT] : given
+  const requestedRoles = input.roles ?? null
+  const roles =
+    name === ROOT && requestedRoles?.includes(ROOT) !== true ? [...(requestedRoles ?? []), ROOT] : requestedRoles
   const user: User = { user: name, hash, roles }
   // As in etcd, a new user gets status 200 if the request lists roles, and 201 otherwise.
-  return change(isNonEmpty(given) ? 200 : 201, [putUser(user)], { user })
+  return acceptChange(isNonEmpty(requestedRoles) ? 200 : 201, [putUser(user)], { user })
 }
 
 /** Applies all grants and then all revokes, atomically. */
@@ -77,7 +78,7 @@ function update(old: User, input: UserInput, hash: string): AuthDecision {
   if (input.password === '' && isSame(user.roles, old.roles)) {
     return refuse(400, 'auth: User not updated. Use grant/revoke/password to update the user.')
   }
-  return change(200, [putUser(user)], { user })
+  return acceptChange(200, [putUser(user)], { user })
 }
 
 function isNonEmpty(list: readonly string[] | null): boolean {

@@ -1,7 +1,7 @@
 /** The record that an instance leaves behind when its program has crashed. It has no address key, and is never renewed. */
 import type { ServiceInstance } from './record.ts'
 
-export const CRASH_SECONDS = 300
+export const CRASH_RECORD_TTL_S = 300
 /** The value of the `check` field that marks a crash record. */
 const CRASH = 'crash'
 

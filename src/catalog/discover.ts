@@ -1,8 +1,8 @@
 /**
  * Service discovery: reads the instances of a service, or follows them as they change.
  *
- * Addresses and records are watched separately and merged. Only data from a server replaces a list. While no server is reachable, the last
- * list stays and is marked as stale, because a store outage must never remove all instances.
+ * An instance has an address key and a JSON record. The two directories are watched separately and merged. Only data from a server replaces
+ * a list. While no server is reachable, the last list stays and is marked as stale, because a store outage must never remove all instances.
  */
 
 import type { Keys } from '../client/keys/keys.ts'
@@ -10,8 +10,8 @@ import { pause } from '../platform/backoff.ts'
 import { Sleeper } from '../platform/sleeper.ts'
 import { FollowedDirectory } from './followed-directory.ts'
 import { instancesIn, type LookOptions, resolveLookup, type ServiceLookup, type ValuesById } from './instance-list.ts'
-import { LateRecords } from './late-records.ts'
-import { readService } from './reading.ts'
+import { MissingRecordFetcher } from './missing-records.ts'
+import { readService } from './read-services.ts'
 import type { ServiceInstance } from './record.ts'
 
 /** Size limits for one service's directory. Beyond them the client fails with `MUSTER_CLIENT_ANSWER_TOO_LARGE`. */
@@ -44,11 +44,11 @@ export interface InstanceList {
 export async function discoverNow(
   client: Keys,
   name: string,
-  { signal, ...lookup }: DiscoverOptions = {},
+  { signal, ...lookupOptions }: DiscoverOptions = {},
 ): Promise<InstanceList> {
-  const place = resolveLookup(name, lookup)
-  const { addresses, records, index, isStale } = await readService(client, place, { signal })
-  return { name: place.name, instances: instancesIn(place, addresses, records), index, stale: isStale }
+  const service = resolveLookup(name, lookupOptions)
+  const { addresses, records, index, isStale } = await readService(client, service, { signal })
+  return { name: service.name, instances: instancesIn(service, addresses, records), index, stale: isStale }
 }
 
 /**
@@ -64,30 +64,31 @@ export async function discoverNow(
 export async function* discover(
   client: Keys,
   name: string,
-  { signal, ...lookup }: DiscoverOptions = {},
+  { signal, ...lookupOptions }: DiscoverOptions = {},
 ): AsyncGenerator<InstanceList, void, void> {
-  const place = resolveLookup(name, lookup)
+  const service = resolveLookup(name, lookupOptions)
   const abortController = new AbortController()
   const stopSignal = signal === undefined ? abortController.signal : AbortSignal.any([signal, abortController.signal])
-  const alarm = new Sleeper()
-  const lateRecords = new LateRecords(client, place.records ?? '')
-  const watches = [place.directory, ...(place.records === undefined ? [] : [place.records])].map(
-    (directory) => new DirectoryWatch(client, directory, stopSignal, alarm),
-  )
+  const sleeper = new Sleeper()
+  const lateRecords = new MissingRecordFetcher(client, service.recordsDirectory ?? '')
+  const watches = [
+    service.directory,
+    ...(service.recordsDirectory === undefined ? [] : [service.recordsDirectory]),
+  ].map((directory) => new ServiceDirectoryWatch(client, directory, stopSignal, sleeper))
   try {
     let lastYielded: string | undefined
     while (true) {
-      await alarm.sleepUntil(performance.now() + SLEEP_MS)
+      await sleeper.sleepUntil(performance.now() + SLEEP_MS)
       // Yield the first list without delay. Later changes come in bursts, so coalesce them.
       if (lastYielded !== undefined) await pause(COALESCE_MS, stopSignal)
       const failed = watches.find((watch) => watch.failure !== undefined)
       if (failed !== undefined) throw failed.failure
       if (watches.some((watch) => watch.isDone)) return
-      if (watches.some((watch) => !watch.isKnown)) continue
+      if (watches.some((watch) => !watch.hasView)) continue
       const [addresses, records] = watches
       if (records !== undefined && addresses?.isUnreachable === false)
-        await lateRecords.fetchMissing(addresses.top.values, records.top.values, stopSignal)
-      const list = listOf(place, watches, lateRecords)
+        await lateRecords.fetchMissing(addresses.root.values, records.root.values, stopSignal)
+      const list = listOf(service, watches, lateRecords)
       const text = JSON.stringify([list.stale, list.instances])
       if (text === lastYielded) continue
       lastYielded = text
@@ -99,31 +100,35 @@ export async function* discover(
   }
 }
 
-function listOf(place: ServiceLookup, watches: readonly DirectoryWatch[], lateRecords: LateRecords): InstanceList {
-  const [addresses = NONE, records = NONE] = watches.map((watch) => watch.top.values)
+function listOf(
+  service: ServiceLookup,
+  watches: readonly ServiceDirectoryWatch[],
+  lateRecords: MissingRecordFetcher,
+): InstanceList {
+  const [addresses = NONE, records = NONE] = watches.map((watch) => watch.root.values)
   return {
-    name: place.name,
-    instances: instancesIn(place, addresses, new Map([...lateRecords.values, ...records])),
+    name: service.name,
+    instances: instancesIn(service, addresses, new Map([...lateRecords.values, ...records])),
     index: Math.max(...watches.map((watch) => watch.index)),
     stale: watches.some((watch) => watch.isUnreachable),
   }
 }
 
 /** A running watch on a service's address directory or record directory. */
-class DirectoryWatch extends FollowedDirectory {
+class ServiceDirectoryWatch extends FollowedDirectory {
   isDone = false
   failure: unknown
   readonly done: Promise<void>
 
-  constructor(client: Keys, directory: string, signal: AbortSignal, alarm: Sleeper) {
+  constructor(client: Keys, directory: string, signal: AbortSignal, sleeper: Sleeper) {
     super(directory)
-    const poke = (): void => alarm.wake()
+    const wake = (): void => sleeper.wake()
     const end = (failure: unknown): void => {
       this.failure = failure
       this.isDone = true
-      poke()
+      wake()
     }
     const options = { nodesMax: NODES_MAX, charsMax: CHARS_MAX, signal }
-    this.done = this.follow(client, options, { onView: poke, onContact: poke }).then(end, end)
+    this.done = this.follow(client, options, { onView: wake, onContact: wake }).then(end, end)
   }
 }

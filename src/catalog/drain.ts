@@ -9,7 +9,7 @@ import { serviceDirectory } from './layouts/services.ts'
 import { DRAIN_NAME } from './names.ts'
 
 /** The reason shown for a drain through the control socket or the library. It has no drain key, so it cannot be cancelled remotely. */
-export const LOCAL_DRAIN = 'drained on its own machine'
+export const LOCAL_DRAIN_REASON = 'drained on its own machine'
 
 /** The hidden directory of a service's drain keys. @param prefix The normalized path of the services directory. */
 export function drainDirectory(prefix: string, service: string): string {

@@ -2,21 +2,21 @@
 
 import type { Keys } from '../client/keys/keys.ts'
 import type { FollowOptions, View } from '../client/watch/follow.ts'
-import { foldersOf } from '../client/watch/view.ts'
-import type { Folder } from '../client/watch/view-folders.ts'
-import { emptyFolder } from '../client/watch/view-folders.ts'
+import { directoryTreeOf } from '../client/watch/view.ts'
+import type { ViewDirectory } from '../client/watch/view-directories.ts'
+import { emptyViewDirectory } from '../client/watch/view-directories.ts'
 
 export interface FollowListener {
-  /** @param isReshaped Whether subdirectories may have been added or removed. */
-  onView(view: View, isReshaped: boolean): void
+  /** @param hasStructureChanged Whether subdirectories may have been added or removed. */
+  onView(view: View, hasStructureChanged: boolean): void
   /** Called with the error when contact with the servers is lost, and with undefined when it is restored. */
   onContact(failure: Error | undefined): void
 }
 
 export class FollowedDirectory {
   readonly path: string
-  top: Folder = emptyFolder()
-  isKnown = false
+  root: ViewDirectory = emptyViewDirectory()
+  hasView = false
   isUnreachable = false
   /** Store index of the last view. */
   index = 0
@@ -33,15 +33,15 @@ export class FollowedDirectory {
       this.isUnreachable = !this.isUnreachable
       listener.onContact(failure)
     }
-    let seenReshapes = 0
+    let seenStructureChanges = 0
     for await (const view of client.follow(this.path, { ...options, onContact })) {
-      const { top, reshapes } = foldersOf(this.path, view.nodes)
-      const isReshaped = top !== this.top || reshapes !== seenReshapes
-      seenReshapes = reshapes
-      this.top = top
+      const { root, structureChanges } = directoryTreeOf(this.path, view.nodes)
+      const hasStructureChanged = root !== this.root || structureChanges !== seenStructureChanges
+      seenStructureChanges = structureChanges
+      this.root = root
       this.index = view.index
-      this.isKnown = true
-      listener.onView(view, isReshaped)
+      this.hasView = true
+      listener.onView(view, hasStructureChanged)
     }
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Finds the directories of a service in each layout, and builds a filtered, sorted instance list from their addresses and records.
+ * Finds the directories of a service in each layout (scheme of keys), and builds a filtered, sorted instance list from their addresses and
+ * JSON records.
  *
- * It does no I/O. `reading.ts` and `discover.ts` fetch the keys.
+ * It does no I/O. `read-services.ts` and `discover.ts` fetch the keys.
  */
 
 import type { LayoutName } from './layouts/layout.ts'
@@ -15,12 +16,12 @@ import {
 import { skydns2Directory, skydns2PlainDirectory } from './layouts/skydns2.ts'
 import { serviceName } from './names.ts'
 import { isRoutable, type ServiceInstance } from './record.ts'
-import { resolveAnnounceOptions } from './settings.ts'
+import { resolveRegistrationOptions } from './settings.ts'
 
 /** The layouts that discovery can read. `registrator` also reads `json`, and the keys of the original Registrator and docker-register. */
 export type ReadableLayout = Extract<LayoutName, 'registrator' | 'json' | 'skydns2' | 'skydns2-plain'>
 
-/** Where a service is stored, and which of its instances to return. */
+/** The lookup options: where a service is stored, and which of its instances to return. */
 export interface LookOptions {
   /** Return only instances that may get new connections. Default: true. */
   readonly healthyOnly?: boolean
@@ -40,7 +41,7 @@ export interface ServiceLookup {
   /** The normalized path of the directory with a key for each instance. */
   readonly directory: string
   /** The normalized path of the separate directory of records. Undefined if the layout has none. */
-  readonly records: string | undefined
+  readonly recordsDirectory: string | undefined
   readonly healthyOnly: boolean
   readonly tags?: readonly string[] | undefined
 }
@@ -51,7 +52,7 @@ export type ValuesById = ReadonlyMap<string, string>
 /** @throws RegisterError for an invalid name, prefix or layout. */
 export function resolveLookup(name: string, options: LookOptions): ServiceLookup {
   const { healthyOnly = true, tags, layout = 'registrator' } = options
-  const { prefix, domain } = resolveAnnounceOptions({
+  const { prefix, domain } = resolveRegistrationOptions({
     layouts: [layout],
     ...(options.prefix === undefined ? {} : { prefix: options.prefix }),
     ...(options.domain === undefined ? {} : { domain: options.domain }),
@@ -60,10 +61,10 @@ export function resolveLookup(name: string, options: LookOptions): ServiceLookup
   if (layout === 'skydns2' || layout === 'skydns2-plain') {
     const directory =
       layout === 'skydns2' ? skydns2Directory(domain, validName) : skydns2PlainDirectory(domain, validName)
-    return { name: validName, directory, records: undefined, healthyOnly, tags }
+    return { name: validName, directory, recordsDirectory: undefined, healthyOnly, tags }
   }
-  const records = metaDirectory(prefix, validName)
-  return { name: validName, directory: serviceDirectory(prefix, validName), records, healthyOnly, tags }
+  const recordsDirectory = metaDirectory(prefix, validName)
+  return { name: validName, directory: serviceDirectory(prefix, validName), recordsDirectory, healthyOnly, tags }
 }
 
 /** The normalized path of the directory of all services. @throws RegisterError for an invalid prefix or layout. */
@@ -76,13 +77,13 @@ export function servicesRootOf(options: LookOptions): string {
 export function instancesIn(
   lookup: ServiceLookup,
   addresses: ValuesById,
-  records: ValuesById,
+  recordsDirectory: ValuesById,
 ): readonly ServiceInstance[] {
   const instances: ServiceInstance[] = []
-  for (const id of new Set([...addresses.keys(), ...records.keys()])) {
+  for (const id of new Set([...addresses.keys(), ...recordsDirectory.keys()])) {
     const instance = withUnconfirmedMark(
-      readInstance(lookup.name, id, addresses.get(id), records.get(id)),
-      records.get(id + UNCONFIRMED_SUFFIX),
+      readInstance(lookup.name, id, addresses.get(id), recordsDirectory.get(id)),
+      recordsDirectory.get(id + UNCONFIRMED_SUFFIX),
     )
     if (instance === undefined || (lookup.healthyOnly && !isRoutable(instance))) continue
     if (lookup.tags?.every((tag) => instance.tags.includes(tag)) ?? true) instances.push(instance)
@@ -91,7 +92,7 @@ export function instancesIn(
 }
 
 /** The name of a key that is directly in the directory and not hidden. Undefined for any other path. */
-export function idIn(directory: string, path: string): string | undefined {
+export function visibleChildName(directory: string, path: string): string | undefined {
   if (!path.startsWith(`${directory}/`)) return undefined
   const id = path.slice(directory.length + 1)
   return id.includes('/') || id.startsWith('_') ? undefined : id

@@ -12,14 +12,14 @@ export class ReadBudget {
   usedChars = 0
 
   /** Whether the budget was exceeded, so that some keys were not read. */
-  get isSpent(): boolean {
+  get isExhausted(): boolean {
     return this.usedChars > CHARS_MAX
   }
 
   /** Charges for one key and its separate record, if any. Returns whether they fit in the budget. */
   take(value: string | undefined, record?: string): boolean {
-    if (!this.isSpent) this.usedChars += KEY_CHARS + costOf(value) + costOf(record)
-    return !this.isSpent
+    if (!this.isExhausted) this.usedChars += KEY_CHARS + costOf(value) + costOf(record)
+    return !this.isExhausted
   }
 }
 

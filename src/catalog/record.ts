@@ -33,13 +33,13 @@ export interface ServiceInstance {
   readonly text: string
   /** Whole seconds for which the registration lasts without a heartbeat. */
   readonly ttl: number
-  /** The host name of the registrator that registered it. Empty for a sidecar, or a program that registers itself. */
+  /** The host name of the registrator that registered it. Empty for `muster register`, or a program that registers itself. */
   readonly agent: string
   /** Why it is not `passing`: how its check failed, or why it was drained. Never a check's output. Omitted if unknown. */
   readonly reason?: string
   /** The name of the check that gave the reason, without secrets. Omitted for a drain. */
   readonly check?: string
-  /** It has stopped renewing, like most instances of its service, and a member keeps it listed (`--hold-mass-expiry`). */
+  /** The instance has stopped renewing, like most instances of its service, but a member keeps it listed (`--hold-mass-expiry`). */
   readonly unconfirmed?: true
 }
 

@@ -1,11 +1,12 @@
 /**
- * Registration settings: the prefix, the layouts and the timing, with their defaults and limits. A TTL must span three heartbeats.
+ * Registration settings: the prefix, the layouts (schemes of keys) and the timing, with their defaults and limits. A TTL must span three
+ * heartbeats.
  */
 import { RegisterError } from './errors.ts'
 import { parseLayouts } from './layouts/keys.ts'
 import type { LayoutName } from './layouts/layout.ts'
 
-export interface AnnounceOptions {
+export interface RegistrationOptions {
   /** Whole seconds for which a registration lasts after its last heartbeat. Default: 30. */
   readonly ttl?: number
   /** Seconds between heartbeats. The default and maximum is a third of the TTL. */
@@ -33,7 +34,7 @@ export interface RegistrationSettings {
   readonly resyncMs: number
 }
 
-export interface AnnounceSettings extends RegistrationSettings {
+export interface RegistrationSettingsWithTtl extends RegistrationSettings {
   /** Whole seconds. */
   readonly ttl: number
 }
@@ -41,20 +42,20 @@ export interface AnnounceSettings extends RegistrationSettings {
 const TTL_S_DEFAULT = 30
 const RESYNC_S_DEFAULT = 60
 const TTL_S_MAX = 86_400
-const BEATS_PER_TTL = 3
+const HEARTBEATS_PER_TTL = 3
 const PREFIX_DEFAULT = '/services'
 const DOMAIN_DEFAULT = 'skydns.local'
 
 /** @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function resolveAnnounceOptions(options: AnnounceOptions): AnnounceSettings {
-  const { ttl = TTL_S_DEFAULT, refresh = ttl / BEATS_PER_TTL, resync = RESYNC_S_DEFAULT } = options
+export function resolveRegistrationOptions(options: RegistrationOptions): RegistrationSettingsWithTtl {
+  const { ttl = TTL_S_DEFAULT, refresh = ttl / HEARTBEATS_PER_TTL, resync = RESYNC_S_DEFAULT } = options
   if (!Number.isInteger(ttl) || ttl < 1 || ttl > TTL_S_MAX) {
     throw badSettingsError(`the TTL is ${ttl} seconds: expected a whole number from 1 to ${TTL_S_MAX}`)
   }
   if (!(refresh > 0)) throw badSettingsError(`the time between renewals is ${refresh} seconds: expected more than 0`)
-  if (ttl < BEATS_PER_TTL * refresh) {
+  if (ttl < HEARTBEATS_PER_TTL * refresh) {
     throw badSettingsError(
-      `a TTL of ${ttl} s is too short for renewals every ${refresh} s: expected at least ${BEATS_PER_TTL * refresh} s, because one lost renewal would remove a healthy instance`,
+      `a TTL of ${ttl} s is too short for renewals every ${refresh} s: expected at least ${HEARTBEATS_PER_TTL * refresh} s, because one lost renewal would remove a healthy instance`,
     )
   }
   if (!(resync >= 0)) throw badSettingsError(`the time between comparisons is ${resync} seconds: expected 0 or more`)

@@ -16,12 +16,15 @@ export async function* removeUnconfirmed(
   name: string,
   onlyId?: string,
 ): AsyncGenerator<string, void, void> {
-  const { directory, records = '' } = resolveLookup(name, {})
-  const indexes = new Map([...(await indexesIn(client, directory)), ...(await indexesIn(client, records))])
+  const { directory, recordsDirectory = '' } = resolveLookup(name, {})
+  const indexes = new Map([
+    ...(await readModifiedIndexes(client, directory)),
+    ...(await readModifiedIndexes(client, recordsDirectory)),
+  ])
   /** Deletes a key unless it is newer than its marker, which means that it was renewed. */
-  const removeOlder = async (path: string, markIndex: number): Promise<boolean> => {
+  const removeIfNotRenewed = async (path: string, markerIndex: number): Promise<boolean> => {
     const prevIndex = indexes.get(path)
-    if (prevIndex === undefined || prevIndex > markIndex) return false
+    if (prevIndex === undefined || prevIndex > markerIndex) return false
     try {
       await client.cad(path, { prevIndex })
       return true
@@ -30,16 +33,16 @@ export async function* removeUnconfirmed(
       throw error
     }
   }
-  for (const [path, markIndex] of indexes) {
-    const id = path.slice(records.length + 1, -UNCONFIRMED_SUFFIX.length)
-    if (path !== `${records}/${onlyId ?? id}${UNCONFIRMED_SUFFIX}`) continue
-    if (!(await removeOlder(`${directory}/${id}`, markIndex))) continue
-    await removeOlder(`${records}/${id}`, markIndex)
+  for (const [path, markerIndex] of indexes) {
+    const id = path.slice(recordsDirectory.length + 1, -UNCONFIRMED_SUFFIX.length)
+    if (path !== `${recordsDirectory}/${onlyId ?? id}${UNCONFIRMED_SUFFIX}`) continue
+    if (!(await removeIfNotRenewed(`${directory}/${id}`, markerIndex))) continue
+    await removeIfNotRenewed(`${recordsDirectory}/${id}`, markerIndex)
     yield id
   }
 }
 
-async function indexesIn(client: Keys, directory: string): Promise<readonly (readonly [string, number])[]> {
+async function readModifiedIndexes(client: Keys, directory: string): Promise<readonly (readonly [string, number])[]> {
   try {
     const { node } = await client.get(directory, { quorum: true, sorted: true })
     return (node.nodes ?? []).map(({ key = '', modifiedIndex = 0 }) => [key, modifiedIndex])

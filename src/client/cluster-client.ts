@@ -58,7 +58,7 @@ export class ClusterClient extends Keys {
 
   /** Whether the last watch got an event stream, as it does on muster. Views then never show a partial transaction. */
   get hasStreams(): boolean {
-    return this.#http.streams.works
+    return this.#http.streamSupport.isAvailable
   }
 
   /**
@@ -92,8 +92,8 @@ export class ClusterClient extends Keys {
    * them, and etcd does not.
    * @throws ClientError, or the stream's error.
    */
-  snapshot(into: Writable, options: CallOptions = {}): Promise<ExportSummary> {
-    return exportTo(this.#http, into, options)
+  snapshot(destination: Writable, options: CallOptions = {}): Promise<ExportSummary> {
+    return exportTo(this.#http, destination, options)
   }
 
   /**

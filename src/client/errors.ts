@@ -57,9 +57,9 @@ export type LoginVerdict = (typeof LOGIN_VERDICTS)[number] | undefined
 
 interface ApiErrorDetails {
   /** The error of an earlier attempt that may have been applied. It makes this error indefinite too. */
-  readonly earlier?: ClientError | undefined
+  readonly earlierError?: ClientError | undefined
   /** Whether the request is read-only, which makes the error definite. */
-  readonly reads?: boolean
+  readonly isRead?: boolean
   readonly condition?: string | undefined
 }
 
@@ -89,16 +89,17 @@ export class ApiError extends ClientError {
     index: number,
     details: ApiErrorDetails = {},
   ) {
-    const { earlier, reads = false, condition } = details
+    const { earlierError, isRead = false, condition } = details
     const ofStatus = message === '' ? `status ${status}` : `status ${status}: ${message}`
     const text = code === 0 ? ofStatus : `${code} ${message}`
     const isTransient = code === 300 || code === 301 || (code === 0 && status >= 500)
     super(code, reason === '' ? text : `${text} (${reason})`, {
       // With errors 300 and 301 the proposal may still be applied, unless it was rejected immediately.
       definite:
-        reads || (earlier === undefined && (!isTransient || isRefusedAtOnce(reason) || isRejectedChange(condition))),
+        isRead ||
+        (earlierError === undefined && (!isTransient || isRefusedAtOnce(reason) || isRejectedChange(condition))),
       retriable: isTransient && keyLimitOf(reason) === undefined,
-      cause: earlier,
+      cause: earlierError,
     })
     this.code = code
     this.status = status

@@ -5,8 +5,8 @@
 import type { Duplex } from 'node:stream'
 import type { Log } from '../platform/logger.ts'
 import { TIMER_MS_MAX } from '../platform/sleeper.ts'
-import type { ConnectionGuard } from './failover/own-cluster.ts'
-import { readConnection } from './transport/connection-file.ts'
+import type { ConnectionGuard } from './failover/cluster-guard.ts'
+import { readConnectionFile } from './transport/connection-file.ts'
 import { ClientCredentials, type ClientLogin, type ClientTls } from './transport/credentials.ts'
 
 /** The connect timeout, after which the client tries the next server. */
@@ -125,8 +125,9 @@ export interface ClientOptions {
   /** Connections to each server, not counting watches. Further requests wait. Default: 64. */
   readonly connectionsMax?: number
   /**
-   * For a client that mostly calls `renew`, as thousands of agents do. After each renewal it closes spare connections, unless it is busy.
-   * It also returns to the member that it first chose once that is back, so that such clients stay spread after a rolling restart.
+   * For a client that mostly calls `renew`, as thousands of agents do. Such a "lean" client keeps as few connections as it can: after each
+   * renewal it closes spare ones, unless it is busy. It also returns to the member that it first chose once that is back, so that such
+   * clients stay spread after a rolling restart.
    */
   readonly lean?: boolean
   /** Calls in progress. One more fails with `MUSTER_CLIENT_BUSY`. Default: 10,000. */
@@ -142,8 +143,8 @@ export interface ClientOptions {
 /** Returns the options from a connection file. The client picks up later changes to the file. @throws RangeError */
 export function fromConnectionFile(connectionFile: string): ClientOptions {
   return {
-    endpoints: readConnection(connectionFile).endpoints,
-    findEndpoints: async () => readConnection(connectionFile).endpoints,
+    endpoints: readConnectionFile(connectionFile).endpoints,
+    findEndpoints: async () => readConnectionFile(connectionFile).endpoints,
     tls: { connectionFile },
     auth: { connectionFile },
   }
@@ -152,7 +153,7 @@ export function fromConnectionFile(connectionFile: string): ClientOptions {
 /** The client's options with all defaults applied. */
 export interface ClientSettings {
   readonly credentials: ClientCredentials
-  readonly guard: ConnectionGuard
+  readonly connectionGuard: ConnectionGuard
   readonly connect: Connect
   readonly timeoutMs: number
   readonly retry: Retry
@@ -167,24 +168,30 @@ export interface ClientSettings {
 }
 
 /** Validates all options except the endpoints, and applies the defaults. @throws RangeError for an invalid option. */
-export function resolveClientSettings(options: ClientOptions, guard: ConnectionGuard): ClientSettings {
+export function resolveClientSettings(options: ClientOptions, connectionGuard: ConnectionGuard): ClientSettings {
   const { retry, logger, hooks = {} } = options
   return {
     credentials: new ClientCredentials(options),
-    guard,
+    connectionGuard,
     connect: options.connect ?? (() => undefined),
-    timeoutMs: wholeOption('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT, 1, TIMER_MS_MAX),
+    timeoutMs: integerOption('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT, 1, TIMER_MS_MAX),
     retry: {
-      attemptsMax: wholeOption('retry.attemptsMax', retry?.attemptsMax, RETRY_DEFAULT.attemptsMax, 1),
-      delayMsMin: wholeOption('retry.delayMsMin', retry?.delayMsMin, RETRY_DEFAULT.delayMsMin, 1, TIMER_MS_MAX),
-      delayMsMax: wholeOption('retry.delayMsMax', retry?.delayMsMax, RETRY_DEFAULT.delayMsMax, 1, TIMER_MS_MAX),
+      attemptsMax: integerOption('retry.attemptsMax', retry?.attemptsMax, RETRY_DEFAULT.attemptsMax, 1),
+      delayMsMin: integerOption('retry.delayMsMin', retry?.delayMsMin, RETRY_DEFAULT.delayMsMin, 1, TIMER_MS_MAX),
+      delayMsMax: integerOption('retry.delayMsMax', retry?.delayMsMax, RETRY_DEFAULT.delayMsMax, 1, TIMER_MS_MAX),
     },
-    syncMs: wholeOption('syncMs', options.syncMs, options.connect === undefined ? SYNC_MS_DEFAULT : 0, 0, TIMER_MS_MAX),
-    leaderLookMs: wholeOption('leaderLookMs', options.leaderLookMs, LEADER_CHECK_MS_DEFAULT, 0, TIMER_MS_MAX),
-    connectionsMax: wholeOption('connectionsMax', options.connectionsMax, CONNECTIONS_DEFAULT, 1),
+    syncMs: integerOption(
+      'syncMs',
+      options.syncMs,
+      options.connect === undefined ? SYNC_MS_DEFAULT : 0,
+      0,
+      TIMER_MS_MAX,
+    ),
+    leaderLookMs: integerOption('leaderLookMs', options.leaderLookMs, LEADER_CHECK_MS_DEFAULT, 0, TIMER_MS_MAX),
+    connectionsMax: integerOption('connectionsMax', options.connectionsMax, CONNECTIONS_DEFAULT, 1),
     lean: options.lean ?? false,
-    requestsMax: wholeOption('requestsMax', options.requestsMax, REQUESTS_MAX_DEFAULT, 1),
-    watchesMax: wholeOption('watchesMax', options.watchesMax, WATCHES_MAX_DEFAULT, 1),
+    requestsMax: integerOption('requestsMax', options.requestsMax, REQUESTS_MAX_DEFAULT, 1),
+    watchesMax: integerOption('watchesMax', options.watchesMax, WATCHES_MAX_DEFAULT, 1),
     logger,
     hooks,
   }
@@ -196,7 +203,7 @@ export function requireTimerMs(name: string, ms: number): void {
     throw new RangeError(`${name} is ${ms}: expected up to ${TIMER_MS_MAX}, more than 0`)
 }
 
-function wholeOption(name: string, given: number | undefined, fallback: number, min: number, max = Infinity): number {
+function integerOption(name: string, given: number | undefined, fallback: number, min: number, max = Infinity): number {
   const number = given ?? fallback
   if (Number.isSafeInteger(number) && number >= min && number <= max) return number
   const bounds = max === Infinity ? `from ${min} on` : `from ${min} to ${max}`

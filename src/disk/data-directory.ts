@@ -8,7 +8,7 @@
 
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { refusePlugNPlay } from '../platform/plug-n-play.ts'
+import { assertNotYarnPnp } from '../platform/plug-n-play.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
 import { ANY_KEY_LOST, dataDamaged, fileUnreadable, isDamage, isDiskFull, isLocked, openFailed } from './errors.ts'
@@ -19,7 +19,7 @@ import { freeSpaceForStart } from './garbage.ts'
 import { createLevelDb, type LevelDb } from './leveldb/checkpoint-db.ts'
 import { type CheckedFiles, CURRENT, checkFiles, type DbLocation, namesIn } from './leveldb/verify.ts'
 import { systemFiles } from './system-files.ts'
-import { MARK_FILE, readMark } from './wal/sync-mark.ts'
+import { readSyncMark, SYNC_MARK_FILE } from './wal/sync-mark.ts'
 
 /**
  * 1: rows in LevelDB. 2: adds checksums and a write-ahead ring file. 3: our own log, with LevelDB as its checkpoint. 4: adds deadline rows.
@@ -41,7 +41,7 @@ const IGNORED_FILE = /^(lost\+found|\..*)$/
 const DB_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(ldb|sst|log|dbtmp)|RING|SYNCED)$/
 
 /** Creates a storage in `folder`, which is relative to the data directory. The storage is filled from the old database, if there is one. */
-export type MakeStore = (folder: string, old: LegacyDatabase | undefined) => Promise<void>
+export type CreateStorage = (folder: string, old: LegacyDatabase | undefined) => Promise<void>
 
 /**
  * Locks `directory`, and creates it (accessible to this user only) if it does not exist. `STORE_FOLDER` exists afterwards.
@@ -49,21 +49,21 @@ export type MakeStore = (folder: string, old: LegacyDatabase | undefined) => Pro
  * @returns the LevelDB handle that holds the lock until it is closed.
  * @throws StoreError with one sentence for the user; see `Database.open`.
  */
-export async function lockDirectory(directory: string, makeStore: MakeStore): Promise<LevelDb> {
-  refusePlugNPlay()
+export async function lockDirectory(directory: string, createStorage: CreateStorage): Promise<LevelDb> {
+  assertNotYarnPnp()
   await prepareDirectory(directory)
   const location = { directory, folder: FOLDER }
-  const has = async (folder: string): Promise<boolean> => (await namesIn(location)).includes(basename(folder))
+  const hasFolder = async (folder: string): Promise<boolean> => (await namesIn(location)).includes(basename(folder))
   const lock = async (): Promise<LevelDb> =>
-    ((await has(STORE_FOLDER)) ? await openCurrent(location) : await createOrMigrate(location, makeStore)) ??
+    ((await hasFolder(STORE_FOLDER)) ? await openCurrent(location) : await createOrMigrate(location, createStorage)) ??
     recreateDb(location)
   try {
     return await lock().catch(async (error: unknown) => {
       // LevelDB has to write a few small files before it opens and holds its lock.
       if (!isDiskFull(error)) throw error
-      if (await has(STORE_FOLDER))
+      if (await hasFolder(STORE_FOLDER))
         await freeSpaceForStart(systemFiles(directory, STORE_FOLDER), () => checkLock(location))
-      else if (await has(STAGING_FOLDER)) await checkLock(location).then(() => discardStaged(location))
+      else if (await hasFolder(STAGING_FOLDER)) await checkLock(location).then(() => discardStaged(location))
       else throw error
       return lock()
     })
@@ -95,27 +95,27 @@ async function openCurrent(location: DbLocation): Promise<LevelDb | undefined> {
 }
 
 /** Like `openCurrent`, for a directory that has no storage yet. */
-async function createOrMigrate(location: DbLocation, makeStore: MakeStore): Promise<LevelDb | undefined> {
+async function createOrMigrate(location: DbLocation, createStorage: CreateStorage): Promise<LevelDb | undefined> {
   const { directory } = location
   const folder = join(directory, FOLDER)
-  const mark = await readMark(folder).catch((error: unknown) => {
-    throw fileUnreadable(directory, join(FOLDER, MARK_FILE), error)
+  const syncMark = await readSyncMark(folder).catch((error: unknown) => {
+    throw fileUnreadable(directory, join(FOLDER, SYNC_MARK_FILE), error)
   })
-  const { isNew, repairs } = await checkDbFiles(location, mark === undefined)
-  if (isNew && mark !== undefined && mark.count > 0) {
+  const { isNew, repairs } = await checkDbFiles(location, syncMark === undefined)
+  if (isNew && syncMark !== undefined && syncMark.count > 0) {
     throw dataDamaged(directory, {
       file: FOLDER,
-      what: `it is empty, and had ${mark.count} writes`,
+      what: `it is empty, and had ${syncMark.count} writes`,
       missing: ANY_KEY_LOST,
     })
   }
   if (!isNew || repairs.length > 0) await checkLock(location)
   for (const repair of repairs) await applyRepair(folder, repair)
-  if (!isNew && (await whileLocked(location, () => migrateIfNeeded(location, makeStore)))) return undefined
+  if (!isNew && (await whileLocked(location, () => migrateIfNeeded(location, createStorage)))) return undefined
   return openDbIf(location, isNew, async (db) => {
     await stageStorage(
       location,
-      () => makeStore(STAGING_FOLDER, undefined),
+      () => createStorage(STAGING_FOLDER, undefined),
       () => putFormat(db),
     )
     await promoteStaged(location)
@@ -124,14 +124,14 @@ async function createOrMigrate(location: DbLocation, makeStore: MakeStore): Prom
 }
 
 /** Migrates `db`, or completes an interrupted migration. Returns false if `db` has no rows. */
-async function migrateIfNeeded(location: DbLocation, makeStore: MakeStore): Promise<boolean> {
+async function migrateIfNeeded(location: DbLocation, createStorage: CreateStorage): Promise<boolean> {
   const found = await summarizeDb(location)
   const version = versionOf(location, found)
   if (version === undefined) return false
   if (version < FORMAT_WITH_STORAGE) {
     await stageStorage(
       location,
-      () => makeStore(STAGING_FOLDER, { ...found, place: location, version }),
+      () => createStorage(STAGING_FOLDER, { ...found, location, version }),
       () => appendRow(location, FORMAT_KEY, FORMAT_VALUE),
     )
   } else if (!(await namesIn(location)).includes(basename(STAGING_FOLDER))) {
@@ -143,7 +143,7 @@ async function migrateIfNeeded(location: DbLocation, makeStore: MakeStore): Prom
 
 async function stageStorage(
   location: DbLocation,
-  make: () => Promise<void>,
+  create: () => Promise<void>,
   writeFormat: () => Promise<void>,
 ): Promise<void> {
   const { directory, folder } = location
@@ -151,7 +151,7 @@ async function stageStorage(
   await rm(staging, { recursive: true, force: true })
   await mkdir(staging, { mode: 0o700 })
   try {
-    await make()
+    await create()
     await Promise.all([syncFolder(join(directory, folder)), syncFolder(directory)])
     // From here on older releases refuse the directory, so nothing can be added to the old rows any more.
     await writeFormat()
@@ -190,13 +190,13 @@ async function openDbIf(
   use: (db: LevelDb) => Promise<boolean>,
 ): Promise<LevelDb | undefined> {
   const db = createLevelDb(location, { createIfMissing: isNew })
-  let isKept = false
+  let keepOpen = false
   try {
     await db.open()
-    isKept = await use(db)
-    return isKept ? db : undefined
+    keepOpen = await use(db)
+    return keepOpen ? db : undefined
   } finally {
-    if (!isKept) await db.close()
+    if (!keepOpen) await db.close()
   }
 }
 

@@ -7,7 +7,7 @@
 import { randomInt } from 'node:crypto'
 import { mkdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
+import { setImmediate as nextEventLoopTurn, setTimeout as wait } from 'node:timers/promises'
 import type { Log } from '../platform/logger.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import type { Checkpoint, LogMetadata, LogWrite } from '../replica/disk.ts'
@@ -47,11 +47,11 @@ interface DirectoryInfo {
   readonly directory: string
   /** The device id of the directory's file system. */
   readonly device: number
-  readonly hold: WriteHold
+  readonly writeHold: WriteHold
 }
 
 export class Database extends Storage {
-  readonly hold: WriteHold
+  readonly writeHold: WriteHold
   readonly #directoryInfo: DirectoryInfo
   readonly #pacer = new CheckpointPacer()
   #lock: LevelDb
@@ -59,7 +59,7 @@ export class Database extends Storage {
   private constructor(parts: StorageParts, recovered: RecoveredLog, directoryInfo: DirectoryInfo, lock: LevelDb) {
     const pause = (): Promise<void> => this.#pacer.pause()
     super({ ...parts, pause }, recovered)
-    this.hold = directoryInfo.hold
+    this.writeHold = directoryInfo.writeHold
     this.#directoryInfo = directoryInfo
     this.#lock = lock
   }
@@ -73,18 +73,18 @@ export class Database extends Storage {
    */
   static async open(directory: string, options: DatabaseOptions = {}): Promise<Database> {
     const { log = SILENT_LOG, segmentBytes = SEGMENT_BYTES, writeBufferBytes, progress } = options
-    const hold = new WriteHold()
+    const writeHold = new WriteHold()
     const partsAt = (folder: string): StorageParts => {
       return {
-        files: systemFiles(directory, folder, { writeBufferBytes, hold }),
-        mayRetry: async () => hold.isAllowed && wait(RETRY_MS, true),
+        files: systemFiles(directory, folder, { writeBufferBytes, writeHold }),
+        mayRetry: async () => writeHold.isEnabled && wait(RETRY_MS, true),
         segmentBytes,
         log,
         salt: () => randomInt(2 ** 32),
-        pause: nextPass,
+        pause: nextEventLoopTurn,
       }
     }
-    const makeStore = async (folder: string, old: LegacyDatabase | undefined): Promise<void> => {
+    const createStorage = async (folder: string, old: LegacyDatabase | undefined): Promise<void> => {
       const storage = new Storage(partsAt(folder), NO_LOG)
       try {
         await storage.load()
@@ -98,13 +98,13 @@ export class Database extends Storage {
         await storage.close()
       }
     }
-    const lock = await lockDirectory(directory, makeStore)
+    const lock = await lockDirectory(directory, createStorage)
     try {
       const parts = partsAt(STORE_FOLDER)
       const { dev: device } = await stat(directory).catch((error: unknown) =>
         Promise.reject(openFailed(directory, error)),
       )
-      return new Database(parts, await recoverLog(parts.files), { directory, device, hold }, lock)
+      return new Database(parts, await recoverLog(parts.files), { directory, device, writeHold }, lock)
     } catch (error) {
       await lock.close()
       throw error
@@ -133,14 +133,14 @@ export class Database extends Storage {
    *
    * @throws Error with the reason why the directory must not be written to.
    */
-  async reclaimDirectory(): Promise<void> {
+  async recreateDirectory(): Promise<void> {
     const { directory, device } = this.#directoryInfo
     // Data written below an unmounted mount point would be hidden by older data when the volume is mounted again.
     if ((await deviceOf(directory)) !== device) throw new Error('its file system is no longer mounted')
     const found = await recoverLog(systemFiles(directory, STORE_FOLDER)).catch((error: unknown) => {
       if (!isDamage(error)) throw error
     })
-    if (found !== undefined && diskIdOf(found.metadata) !== diskIdOf(this.metadata))
+    if (found !== undefined && dataDirectoryIdOf(found.metadata) !== dataDirectoryIdOf(this.metadata))
       throw new Error('it holds other data now')
     await mkdir(join(directory, STORE_FOLDER), { recursive: true, mode: 0o700 })
     await this.#lock.close()
@@ -157,8 +157,8 @@ export class Database extends Storage {
   }
 }
 
-function diskIdOf({ identity, roster }: LogMetadata): string | undefined {
-  return identity && roster?.disks[identity.memberId]
+function dataDirectoryIdOf({ identity, roster: bindingTable }: LogMetadata): string | undefined {
+  return identity && bindingTable?.disks[identity.memberId]
 }
 
 async function deviceOf(path: string): Promise<number> {

@@ -14,7 +14,7 @@ export const ANY_KEY_LOST = 'any keys may be missing or have old values'
 export const LAST_WRITES_LOST = 'the last writes, votes and acknowledgements may be missing'
 
 /** Errors caused by this process or machine, which do not indicate damage. Any other read error is attributed to the disk. */
-const PROCESS_ERROR_CODES: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EMFILE', 'ENFILE', 'ENOMEM'])
+const ENVIRONMENT_ERROR_CODES: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM', 'EMFILE', 'ENFILE', 'ENOMEM'])
 
 /** Matches LevelDB's message for a failed file operation. The groups are the path, the file name and the operating system's message. */
 const LEVELDB_IO_ERROR = /^IO error: (.*?([^/]+)): ([^:]+)$/s
@@ -56,7 +56,7 @@ export function fileUnreadable(directory: string, file: string, error: unknown):
   if (error instanceof Error && !('syscall' in error)) return error
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   if (code === 'EACCES' || code === 'EPERM') return permissionError(directory, `${directory}/${file}`, error)
-  if (isProcessError(error)) return unusableError(directory, error)
+  if (isEnvironmentError(error)) return unusableError(directory, error)
   const what =
     code === 'ENOENT'
       ? 'it is missing'
@@ -113,8 +113,8 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 /** Whether a read failed for a reason that does not indicate damage, such as permissions or too many open files. */
-export function isProcessError(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && PROCESS_ERROR_CODES.has(error.code)
+export function isEnvironmentError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && ENVIRONMENT_ERROR_CODES.has(error.code)
 }
 
 function unusableError(directory: string, error: unknown): StoreError {

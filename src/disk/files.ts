@@ -70,16 +70,16 @@ export interface Files {
   openToAppend(path: string, length: number): Promise<AppendFile>
   /** Deletes a file, or a folder recursively. The deletion is not synced, so a power cut may undo any part of it. */
   remove(path: string): Promise<void>
-  /** The count in the sync mark, or undefined if the mark is missing or damaged. */
-  readMark(folder: string): Promise<number | undefined>
-  /** Opens the sync mark. If `readMark` finds none, it is created with the count 0 and synced. */
-  openMark(folder: string): Promise<SyncMarkFile>
+  /** The count in the sync mark (see `SyncMarkFile`), or undefined if the mark is missing or damaged. */
+  readSyncMark(folder: string): Promise<number | undefined>
+  /** Opens the sync mark. If `readSyncMark` finds none, it is created with the count 0 and synced. */
+  openSyncMark(folder: string): Promise<SyncMarkFile>
   /**
-   * Passes every row of a LevelDB to `take` in key order, without modifying anything. The database may be open at the same time.
+   * Passes every row of a LevelDB to `visit` in key order, without modifying anything. The database may be open at the same time.
    *
    * @returns damage to the files that did not prevent reading. The rows may then be those of an earlier batch.
    */
-  readDb(folder: string, take: RowsVisitor, throttle?: Throttle): Promise<Damage | undefined>
+  readDb(folder: string, visit: RowsVisitor, throttle?: Throttle): Promise<Damage | undefined>
   /**
    * Creates a LevelDB, synced.
    *
@@ -88,9 +88,9 @@ export interface Files {
    */
   openDb(folder: string, original?: string): Promise<CheckpointDb>
   /** Deletes the obsolete files of a closed LevelDB. */
-  trimDb(folder: string): Promise<void>
+  removeObsoleteDbFiles(folder: string): Promise<void>
   /** Undefined if the file system does not report its size. */
   diskSpace(): Promise<DiskSpace | undefined>
   /** Creates the error for damage whose `file` is relative to the storage folder. */
-  damaged(damage: Damage): StoreError
+  damageError(damage: Damage): StoreError
 }

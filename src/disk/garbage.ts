@@ -41,14 +41,14 @@ export async function freeSpaceForStart(files: Files, checkUnused: () => Promise
   const { generation } = metadata
   const last = segments.at(-1)
   if (generation === undefined || last === undefined || gap !== undefined) return
-  const { blocks, head } = await readCheckpoint(files, generation, {})
-  if (head.marks.appliedIndex < (metadata.logStart?.index ?? 0)) return
+  const { blocks, header } = await readCheckpoint(files, generation, {})
+  if (header.marks.appliedIndex < (metadata.logStart?.index ?? 0)) return
   await checkUnused()
   // Opening the segment syncs the record that lists the needed files.
   await (await files.openToAppend(segmentPath(last), last.length)).close()
   const live = { firstSegment: segments[0]?.number ?? 0, blocks, hasGeneration: (one: number) => one === generation }
   await removeGarbage(files, new HistoryFiles(files, 0), live)
-  // A full disk may have torn the last record of the MANIFEST. The checkpoint's proof has shown that the files in the MANIFEST are
-  // sufficient.
-  await files.trimDb(generationFolder(generation))
+  // A full disk may have torn the last record of the MANIFEST. The checkpoint's count and checksum matched, so the files in the MANIFEST
+  // are sufficient.
+  await files.removeObsoleteDbFiles(generationFolder(generation))
 }

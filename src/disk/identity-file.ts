@@ -38,16 +38,18 @@ export async function readIdentityFile(directory: string): Promise<IdentityRecor
     return ['ENOENT', 'ENOTDIR'].includes(code) ? undefined : 'unreadable'
   }
   try {
-    const { sum, note } = JSON.parse(text) as { readonly sum: number; readonly note: IdentityRecord }
-    return sum === crc32(JSON.stringify(note)) ? { ...note, memberId: memberId(note.memberId) } : 'unreadable'
+    const { sum: checksum, note: record } = JSON.parse(text) as { readonly sum: number; readonly note: IdentityRecord }
+    return checksum === crc32(JSON.stringify(record))
+      ? { ...record, memberId: memberId(record.memberId) }
+      : 'unreadable'
   } catch {
     return 'unreadable'
   }
 }
 
 /** Writes the file atomically. */
-export async function writeIdentityFile(directory: string, note: IdentityRecord): Promise<void> {
-  const text = `${JSON.stringify({ sum: crc32(JSON.stringify(note)), note })}\n`
+export async function writeIdentityFile(directory: string, record: IdentityRecord): Promise<void> {
+  const text = `${JSON.stringify({ sum: crc32(JSON.stringify(record)), note: record })}\n`
   await replaceFile(join(directory, IDENTITY_FILE), text, { isInternal: true })
 }
 
@@ -56,7 +58,7 @@ export interface IdentityFileParts {
   readonly clusterId: string
   readonly memberId: MemberId
   readonly store: Pick<StateMachine, 'members' | 'storeIndex'>
-  readonly roster: Pick<BindingTable, 'data'>
+  readonly bindingTable: Pick<BindingTable, 'data'>
   readonly log: Log
 }
 
@@ -87,17 +89,17 @@ export class IdentityFile {
   }
 
   #writeIfChanged(): void {
-    const { directory, clusterId, memberId: self, store, roster, log } = this.#parts
-    const { founding } = roster.data
+    const { directory, clusterId, memberId: self, store, bindingTable, log } = this.#parts
+    const { founding: incarnation } = bindingTable.data
     const storeIndex = store.storeIndex - (store.storeIndex % INDEX_STEP)
-    const version = `${store.members.version} ${founding} ${storeIndex}`
+    const version = `${store.members.version} ${incarnation} ${storeIndex}`
     if (version === this.#version) return
     this.#version = version
-    const note = { clusterId, memberId: self, founding, members: store.members.list(), storeIndex }
+    const record = { clusterId, memberId: self, founding: incarnation, members: store.members.list(), storeIndex }
     this.#writing = this.#writing
       .then(async () => {
-        const before = await readIdentityFile(directory)
-        if (JSON.stringify(before) !== JSON.stringify(note)) await writeIdentityFile(directory, note)
+        const existing = await readIdentityFile(directory)
+        if (JSON.stringify(existing) !== JSON.stringify(record)) await writeIdentityFile(directory, record)
       })
       .catch((error: unknown) => {
         log.warn(

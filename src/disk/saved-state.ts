@@ -36,47 +36,53 @@ export async function readSavedState(
   if (generation === undefined) return undefined
   const rebuilder = new Rebuilder(options, new Packer(PACKING_BOUNDS))
   const checkpoint = await readCheckpoint(files, generation, { rebuilder, progress })
-  const { head } = checkpoint
+  const { header } = checkpoint
   const blocks = checkpoint.blocks.filter(({ isThinned }) => isThinned !== true)
   const raft = raftStateOf(files, log, generation, checkpoint)
   for (const { runs, bytes } of blocks) rebuilder.addStoredEvents(runs, bytes)
-  const recent = await readRecent(history, blocks, options.history ?? HISTORY_LIMITS_DEFAULT)
-  return { ...checkpoint, generation, raft, store: rebuilder.finish(head.marks, recent) }
+  const recent = await readRecentEvents(history, blocks, options.history ?? HISTORY_LIMITS_DEFAULT)
+  return { ...checkpoint, generation, raft, store: rebuilder.finish(header.marks, recent) }
 }
 
 function raftStateOf(
   files: Files,
   log: RecoveredLog,
   generation: number,
-  { head, flaw }: LoadedCheckpoint,
+  { header, fileDamage }: LoadedCheckpoint,
 ): StoredRaftState {
   const { identity, hardState, logStart: recordedStart } = log.metadata as Required<RecoveredLog['metadata']>
-  const { membership, marks } = head
-  const { appliedIndex } = marks
+  const { membership, marks: stateMetadata } = header
+  const { appliedIndex } = stateMetadata
   if (appliedIndex < recordedStart.index) {
     const what = `it stands at entry ${appliedIndex}, and the log begins after entry ${recordedStart.index}`
-    throw files.damaged({ file: generationFolder(generation), what, ...flaw, missing: ANY_KEY_LOST })
+    throw files.damageError({ file: generationFolder(generation), what, ...fileDamage, missing: ANY_KEY_LOST })
   }
   // Only slow followers need the entries that the checkpoint covers, so damage to those entries costs at most a snapshot transfer.
   const firstIndex = log.entries[0]?.index
-  if (log.gap !== undefined && (firstIndex === undefined || firstIndex > appliedIndex + 1)) throw files.damaged(log.gap)
-  const logStart = log.gap === undefined ? recordedStart : startAt(head)
+  if (log.gap !== undefined && (firstIndex === undefined || firstIndex > appliedIndex + 1))
+    throw files.damageError(log.gap)
+  const logStart = log.gap === undefined ? recordedStart : logStartAt(header)
   const entries = log.entries.filter(({ index }) => index > logStart.index)
   const term = appliedIndex === logStart.index ? logStart.term : entries[appliedIndex - logStart.index - 1]?.term
-  if (term !== marks.appliedTerm || (entries[0]?.index ?? logStart.index + 1) !== logStart.index + 1) {
+  if (term !== stateMetadata.appliedTerm || (entries[0]?.index ?? logStart.index + 1) !== logStart.index + 1) {
     const what = `it does not go on from entry ${appliedIndex}, at which the checkpoint stands`
-    throw files.damaged({ file: WAL_FOLDER, what, missing: LAST_WRITES_LOST })
+    throw files.damageError({ file: WAL_FOLDER, what, missing: LAST_WRITES_LOST })
   }
   // JSON omits an undefined vote.
   return { identity, hardState: { ...hardState, vote: hardState.vote }, logStart, membership, entries }
 }
 
-function startAt({ marks, membership }: CheckpointHeader): StoredRaftState['logStart'] {
-  return { index: marks.appliedIndex, term: marks.appliedTerm, stampMs: marks.stampMs, membership }
+function logStartAt({ marks: stateMetadata, membership }: CheckpointHeader): StoredRaftState['logStart'] {
+  return {
+    index: stateMetadata.appliedIndex,
+    term: stateMetadata.appliedTerm,
+    stampMs: stateMetadata.stampMs,
+    membership,
+  }
 }
 
 /** Loads the most recent events, which watchers usually request when they reconnect after a restart. */
-async function readRecent(
+async function readRecentEvents(
   history: HistoryFiles,
   blocks: readonly StoredBlock[],
   limits: HistoryLimits,

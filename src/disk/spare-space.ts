@@ -1,5 +1,6 @@
 /**
- * Manages free disk space for work that needs a second copy of the keys: a new generation, a compaction or a scrub.
+ * Manages free disk space for work that needs a second copy of the keys: a new checkpoint generation, a compaction or a scrub (the
+ * background check for damage).
  *
  * Such jobs run one at a time, and none may fill the disk. `server/health/disk-space-rules.ts` stops the store from growing while there is
  * still space for them.
@@ -10,7 +11,7 @@ import type { DiskSpace } from './usage.ts'
 const MIB = 1024 * 1024
 const RESERVE_BYTES_MAX = 256 * MIB
 const RESERVE_FRACTION = 1 / 2
-/** The floor, as a fraction of the reserve. */
+/** The floor (`freeSpaceFloorOf`), as a fraction of the reserved space. */
 const FLOOR_FRACTION = 1 / 4
 /** The compaction margin, as a fraction of the floor. */
 const COMPACTION_MARGIN_FRACTION = 1 / 8
@@ -21,18 +22,18 @@ const BACKOFF_MS_MIN = 30_000
 const BACKOFF_MS_MAX = 600_000
 
 /** The space that the store leaves free for the log and the history, which grow even on deletes. */
-export function reserveOf(diskBytes: number): number {
+export function reservedBytesOf(diskBytes: number): number {
   return Math.min(RESERVE_BYTES_MAX, diskBytes * RESERVE_FRACTION)
 }
 
 /** The free space that only the log and checkpoints may use. */
-export function floorOf(diskBytes: number): number {
-  return reserveOf(diskBytes) * FLOOR_FRACTION
+export function freeSpaceFloorOf(diskBytes: number): number {
+  return reservedBytesOf(diskBytes) * FLOOR_FRACTION
 }
 
 /** The space that a compaction must leave free. It is far below the floor, since a compaction reclaims space. */
 export function compactionMarginOf(diskBytes: number): number {
-  return floorOf(diskBytes) * COMPACTION_MARGIN_FRACTION
+  return freeSpaceFloorOf(diskBytes) * COMPACTION_MARGIN_FRACTION
 }
 
 /** Call before writing `bytes` more bytes of a copy. @throws StoreError MUSTER_DISK_FAILED if they do not fit. */
@@ -42,9 +43,9 @@ export class SpareSpace {
   readonly #getDiskSpace: () => Promise<DiskSpace | undefined>
   /** Never rejects. */
   #queue: Promise<unknown> = Promise.resolve()
-  #users = 0
+  #jobCount = 0
   /** The last copy that did not fit, with the free space at its start. */
-  #lastFailure: { readonly freeBytes: number; readonly atMs: number; readonly pauseMs: number } | undefined
+  #lastFailure: { readonly freeBytes: number; readonly atMs: number; readonly backoffMs: number } | undefined
 
   /** @param getDiskSpace If it returns undefined, everything is assumed to fit. */
   constructor(getDiskSpace: () => Promise<DiskSpace | undefined>) {
@@ -52,23 +53,25 @@ export class SpareSpace {
   }
 
   get isInUse(): boolean {
-    return this.#users > 0
+    return this.#jobCount > 0
   }
 
   /** Another job is waiting, so the running job should hurry. */
   get hasWaiters(): boolean {
-    return this.#users > 1
+    return this.#jobCount > 1
   }
 
   /** Whether the last copy did not fit and is still being retried. */
-  get isTooSmall(): boolean {
-    return this.#lastFailure !== undefined && performance.now() - this.#lastFailure.atMs < 2 * this.#lastFailure.pauseMs
+  get isCopyBlocked(): boolean {
+    return (
+      this.#lastFailure !== undefined && performance.now() - this.#lastFailure.atMs < 2 * this.#lastFailure.backoffMs
+    )
   }
 
   runExclusive<T>(work: () => Promise<T>): Promise<T> {
-    this.#users += 1
+    this.#jobCount += 1
     const done = this.#queue.then(work).finally(() => {
-      this.#users -= 1
+      this.#jobCount -= 1
     })
     this.#queue = done.catch(() => {})
     return done
@@ -78,10 +81,10 @@ export class SpareSpace {
    * Makes a checkpoint wait for the running jobs while space is short. Otherwise overwrites would create garbage faster than it can be
    * compacted. A compaction that is queued in the meantime also runs first.
    */
-  async waitIfShort(): Promise<void> {
+  async waitIfLowOnSpace(): Promise<void> {
     while (this.isInUse) {
       const space = await this.#getDiskSpace()
-      if (space === undefined || space.freeBytes >= reserveOf(space.allBytes)) return
+      if (space === undefined || space.freeBytes >= reservedBytesOf(space.totalBytes)) return
       await this.runExclusive(async () => {})
     }
   }
@@ -89,27 +92,27 @@ export class SpareSpace {
   /** Whether a compaction may write this many bytes. */
   async canFit(bytes: number): Promise<boolean> {
     const space = await this.#getDiskSpace()
-    return space === undefined || space.freeBytes - bytes >= compactionMarginOf(space.allBytes)
+    return space === undefined || space.freeBytes - bytes >= compactionMarginOf(space.totalBytes)
   }
 
   /** Starts the space checks for a new generation. Its compressed size is not known in advance, so space is checked chunk by chunk. */
   beginCopy(): RequireSpace {
     let firstFreeBytes: number | undefined
-    let takenBytes = 0
+    let copiedBytes = 0
     return async (bytes) => {
       const space = await this.runExclusive(this.#getDiskSpace)
       if (space === undefined) return
       firstFreeBytes ??= space.freeBytes
-      takenBytes += bytes
+      copiedBytes += bytes
       const last = this.#lastFailure
       const atMs = performance.now()
       const isTooSoon =
-        last !== undefined && atMs - last.atMs < last.pauseMs && firstFreeBytes < last.freeBytes * RETRY_GROWTH_FACTOR
+        last !== undefined && atMs - last.atMs < last.backoffMs && firstFreeBytes < last.freeBytes * RETRY_GROWTH_FACTOR
       if (isTooSoon) throw noSpaceError(firstFreeBytes)
       // A small state may still be written on a large disk that other programs have nearly filled.
-      if (space.freeBytes - bytes >= Math.min(floorOf(space.allBytes), 4 * takenBytes)) return
-      const pauseMs = last === undefined ? BACKOFF_MS_MIN : Math.min(2 * last.pauseMs, BACKOFF_MS_MAX)
-      this.#lastFailure = { freeBytes: firstFreeBytes, atMs, pauseMs }
+      if (space.freeBytes - bytes >= Math.min(freeSpaceFloorOf(space.totalBytes), 4 * copiedBytes)) return
+      const backoffMs = last === undefined ? BACKOFF_MS_MIN : Math.min(2 * last.backoffMs, BACKOFF_MS_MAX)
+      this.#lastFailure = { freeBytes: firstFreeBytes, atMs, backoffMs }
       throw noSpaceError(firstFreeBytes)
     }
   }

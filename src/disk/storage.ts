@@ -15,7 +15,7 @@ import type {
   LogMetadata,
   LogWrite,
   PinnedHistory,
-  Staging,
+  StagedState,
   StoredMemberState,
 } from '../replica/disk.ts'
 import { StoreError } from '../store/errors.ts'
@@ -36,7 +36,7 @@ import { thinHistory } from './history/thinning.ts'
 import { ValueRefs } from './history/value-refs.ts'
 import { readSavedState } from './saved-state.ts'
 import { type RequireSpace, SpareSpace } from './spare-space.ts'
-import { type VerifyResult, verifyCheckpoint, verifyHistory } from './verify.ts'
+import { type StorageVerifyResult, verifyCheckpoint, verifyHistory } from './verify.ts'
 import { type LogParts, WriteAheadLog } from './wal/log.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
@@ -57,10 +57,13 @@ export class Storage implements Disk, HistoryReader {
   /** Set until `load` is called. */
   #recovered: RecoveredLog | undefined
   #current: Generation | undefined
-  /** The current generation, those being staged, and the previous one until the log on disk names its successor. */
+  /**
+   * The current generation (numbered copy of the checkpoint), those being staged, and the previous one until the log on disk names its
+   * successor.
+   */
   readonly #generations = new Set<Generation>()
   #lastGeneration = 0
-  readonly #holds = new Set<{ readonly blocks: readonly StoredBlock[] }>()
+  readonly #historyPins = new Set<{ readonly blocks: readonly StoredBlock[] }>()
   /** The tail of the background job queue. Never rejects. */
   #jobs: Promise<unknown> = Promise.resolve()
   #collectedToSegment = 0
@@ -89,7 +92,7 @@ export class Storage implements Disk, HistoryReader {
 
   /** A snapshot or a repair is waiting for disk space. */
   get lacksSpace(): boolean {
-    return this.#spareSpace.isTooSmall
+    return this.#spareSpace.isCopyBlocked
   }
 
   /** The approximate number of bytes written since the storage was opened. */
@@ -115,14 +118,14 @@ export class Storage implements Disk, HistoryReader {
     await this.#log.resume()
     this.#lastGeneration = Math.max(0, ...generationsIn(await files.list('')))
     if (saved !== undefined) {
-      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head)
-      this.#current.isBroken = saved.flaw !== undefined
+      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.header)
+      this.#current.isBroken = saved.fileDamage !== undefined
       this.#generations.add(this.#current)
-      const damage = saved.flaw ?? recovered.gap
+      const damage = saved.fileDamage ?? recovered.gap
       this.#needsRepair = damage !== undefined
-      if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, REPAIRABLE_DAMAGE_MESSAGE)
+      if (damage !== undefined) log.warn(files.damageError(damage).damage ?? {}, REPAIRABLE_DAMAGE_MESSAGE)
       if (recovered.gap !== undefined) void this.#log.write({ metadata: { logStart: saved.raft.logStart } }, false)
-      this.#inBackground(() => files.trimDb(generationFolder(saved.generation)))
+      this.#inBackground(() => files.removeObsoleteDbFiles(generationFolder(saved.generation)))
     }
     this.#collectGarbage()
     // The first write may need the space that garbage collection frees.
@@ -138,18 +141,18 @@ export class Storage implements Disk, HistoryReader {
     const retired = this.#current
     this.#current = this.#generationOf(generation as number)
     assert(sync && this.#current !== undefined, 'a synced write switches to a generation that was staged')
-    return writing.then(() => this.#drop(retired))
+    return writing.then(() => this.#dropGeneration(retired))
   }
 
   checkpoint(checkpoint: Checkpoint): Promise<boolean> {
     const generation = this.#current
     assert(generation !== undefined, 'a checkpoint goes on from a saved state')
     return this.#enqueue(async () => {
-      await this.#spareSpace.waitIfShort()
+      await this.#spareSpace.waitIfLowOnSpace()
       // A snapshot has replaced this generation.
       if (generation !== this.#current) return true
       if (checkpoint.isFull) return this.#rewrite(generation, checkpoint)
-      this.#valueRefs.choose(checkpoint.blocks, checkpoint.marks.clearedTo)
+      this.#valueRefs.choose(checkpoint.blocks, checkpoint.stateMeta.clearedTo)
       await this.#addBlocks(generation, checkpoint, this.#valueRefs)
       await this.#unlessDamaged(generation, async () => {
         if (await this.#open(generation)) await this.#save(generation, checkpoint)
@@ -159,43 +162,43 @@ export class Storage implements Disk, HistoryReader {
     })
   }
 
-  stage(keepsHistory: boolean): Staging {
+  stage(keepsHistory: boolean): StagedState {
     const generation = this.#newGeneration(keepsHistory ? (this.#current?.blocks ?? []) : [])
     const requireSpace = this.#spareSpace.beginCopy()
     // The incoming state may have been purged, so it must share no history file with the old state.
     this.#inBackground(() => this.#history.close())
-    const step = <T>(job: () => Promise<T>): Promise<T> =>
+    const enqueueOrDrop = <T>(job: () => Promise<T>): Promise<T> =>
       this.#enqueue(job).catch((error: unknown) => {
-        this.#drop(generation)
+        this.#dropGeneration(generation)
         throw error
       })
     return {
-      add: (rows) => step(() => this.#addRows(generation, rows, requireSpace)),
-      finish: (checkpoint) => step(() => this.#finish(generation, checkpoint, requireSpace)),
-      discard: () => this.#drop(generation),
+      add: (rows) => enqueueOrDrop(() => this.#addRows(generation, rows, requireSpace)),
+      finish: (checkpoint) => enqueueOrDrop(() => this.#finishStaging(generation, checkpoint, requireSpace)),
+      discard: () => this.#dropGeneration(generation),
     }
   }
 
   read(fromIndex: number): Promise<readonly Event[] | LostEvents> {
-    const held = this.pinHistory()
-    return held.read(fromIndex).finally(held.release)
+    const pinned = this.pinHistory()
+    return pinned.read(fromIndex).finally(pinned.release)
   }
 
   pinHistory(): PinnedHistory & { readonly blocks: readonly StoredBlock[] } {
     const generation = this.#current
-    const hold = { blocks: generation?.blocks ?? [] }
-    this.#holds.add(hold)
+    const pin = { blocks: generation?.blocks ?? [] }
+    this.#historyPins.add(pin)
     const read = async (fromIndex: number): Promise<readonly Event[] | LostEvents> => {
-      const found = await this.#history.readFrom(hold.blocks, fromIndex)
-      return 'lostTo' in found ? this.#reportLostEvents(generation, found.lostTo) : found
+      const found = await this.#history.readFrom(pin.blocks, fromIndex)
+      return 'lostUpToIndex' in found ? this.#reportLostEvents(generation, found.lostUpToIndex) : found
     }
-    const readBefore = (before: number): Promise<readonly Event[]> => this.#history.readBefore(hold.blocks, before)
+    const readBefore = (before: number): Promise<readonly Event[]> => this.#history.readBefore(pin.blocks, before)
     const release = (): void => {
-      if (!this.#holds.delete(hold) || hold.blocks === this.#current?.blocks) return
+      if (!this.#historyPins.delete(pin) || pin.blocks === this.#current?.blocks) return
       // The files may contain purged values, and an idle cluster has no next checkpoint that would delete them.
-      if (![...this.#holds].some(({ blocks }) => blocks === hold.blocks)) this.#collectGarbage()
+      if (![...this.#historyPins].some(({ blocks }) => blocks === pin.blocks)) this.#collectGarbage()
     }
-    return { ...hold, read, readBefore, release }
+    return { ...pin, read, readBefore, release }
   }
 
   rotateLog(): void {
@@ -212,21 +215,21 @@ export class Storage implements Disk, HistoryReader {
   /**
    * Rereads all data to find damage. @throws any error from `throttle`; StoreError if files cannot be read for a reason other than damage.
    */
-  async verify(throttle: Throttle): Promise<VerifyResult> {
+  async verify(throttle: Throttle): Promise<StorageVerifyResult> {
     const { files } = this.#parts
     const logDamage = await this.#log.verify(throttle)
     const generation = this.#current
-    const spare = this.#spareSpace
+    const spareSpace = this.#spareSpace
     // This needs spare space: LevelDB keeps the tables that are being read, in addition to their replacements.
     const read = (one: Generation) =>
-      spare.runExclusive(() => verifyCheckpoint(files, one, (bytes) => throttle(bytes, spare.hasWaiters)))
+      spareSpace.runExclusive(() => verifyCheckpoint(files, one, (bytes) => throttle(bytes, spareSpace.hasWaiters)))
     const checkpointDamage = logDamage === undefined && generation ? await read(generation) : undefined
-    const holder = this.#current
-    const held = this.pinHistory()
-    const lostTo = await verifyHistory(this.#history, held.blocks, throttle).finally(held.release)
-    if (lostTo > 0) this.#reportLostEvents(holder, lostTo)
-    if (logDamage !== undefined) return { damage: files.damaged(logDamage).damage, lostTo }
-    return { damage: generation === this.#current ? checkpointDamage : undefined, lostTo }
+    const pinnedGeneration = this.#current
+    const pinned = this.pinHistory()
+    const lostUpToIndex = await verifyHistory(this.#history, pinned.blocks, throttle).finally(pinned.release)
+    if (lostUpToIndex > 0) this.#reportLostEvents(pinnedGeneration, lostUpToIndex)
+    if (logDamage !== undefined) return { damage: files.damageError(logDamage).damage, lostUpToIndex }
+    return { damage: generation === this.#current ? checkpointDamage : undefined, lostUpToIndex }
   }
 
   /**
@@ -316,7 +319,7 @@ export class Storage implements Disk, HistoryReader {
     if (checkpoint.purges.length > 0) await this.#history.close()
     const stored = await writeBlocks(this.#history, checkpoint.blocks, valueRefs, pause)
     for (const { length } of stored) this.#savedBytes += length
-    const parts = { history: this.#history, pause, lostTo: generation.lostTo }
+    const parts = { history: this.#history, pause, lostUpToIndex: generation.lostUpToIndex }
     generation.blocks = await thinHistory(parts, [...generation.blocks, ...stored], checkpoint)
   }
 
@@ -327,7 +330,7 @@ export class Storage implements Disk, HistoryReader {
     this.#savedBytes += generation.writtenBytes - before
   }
 
-  async #finish(generation: Generation, checkpoint: Checkpoint, requireSpace: RequireSpace): Promise<number> {
+  async #finishStaging(generation: Generation, checkpoint: Checkpoint, requireSpace: RequireSpace): Promise<number> {
     await this.#addBlocks(generation, checkpoint)
     await this.#save(generation, checkpoint, requireSpace)
     return generation.number
@@ -338,13 +341,13 @@ export class Storage implements Disk, HistoryReader {
     await this.#history.close()
     await this.#addBlocks(old, checkpoint)
     const fresh = this.#newGeneration(old.blocks)
-    fresh.lostTo = old.lostTo
+    fresh.lostUpToIndex = old.lostUpToIndex
     try {
       await this.#save(fresh, checkpoint, this.#spareSpace.beginCopy())
     } catch (error) {
       // The old generation lacks the changes of this checkpoint.
       old.isBroken = true
-      this.#drop(fresh)
+      this.#dropGeneration(fresh)
       // Memory may hold the only intact copy, so this failure must not end the process.
       if (!(error instanceof StoreError && (await this.#parts.mayRetry?.()))) throw error
       this.#parts.log.warn(
@@ -354,20 +357,20 @@ export class Storage implements Disk, HistoryReader {
       return false
     }
     if (old === this.#current) await this.write({ metadata: { generation: fresh.number } }, true)
-    else this.#drop(fresh)
+    else this.#dropGeneration(fresh)
     return true
   }
 
-  #reportLostEvents(generation: Generation | undefined, lostTo: number): LostEvents {
-    if (generation !== undefined) generation.lostTo = Math.max(generation.lostTo, lostTo)
+  #reportLostEvents(generation: Generation | undefined, lostUpToIndex: number): LostEvents {
+    if (generation !== undefined) generation.lostUpToIndex = Math.max(generation.lostUpToIndex, lostUpToIndex)
     this.#parts.log.warn(
-      { index: lostTo },
+      { index: lostUpToIndex },
       'past events up to this index are damaged, and are discarded: keys are not affected',
     )
-    return { lostTo }
+    return { lostUpToIndex }
   }
 
-  #drop(generation: Generation | undefined): void {
+  #dropGeneration(generation: Generation | undefined): void {
     if (generation === undefined || this.#isClosing) return
     this.#inBackground(async () => {
       this.#generations.delete(generation)
@@ -388,7 +391,7 @@ export class Storage implements Disk, HistoryReader {
       const { firstSegment } = this.#log
       this.#collectedToSegment = firstSegment
       const saved = [...this.#generations].flatMap(({ savedBlocks }) => savedBlocks)
-      const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks).concat(saved)
+      const blocks = [...this.#generations, ...this.#historyPins].flatMap((owner) => owner.blocks).concat(saved)
       // After a failed write, the log on disk may name either the previous generation or the new one.
       const hasGeneration = (one: number): boolean =>
         one === this.metadata.generation || this.#generationOf(one) !== undefined

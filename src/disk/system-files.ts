@@ -10,10 +10,10 @@ import { syncFolder } from '../platform/sync-folder.ts'
 import { dataDamaged, diskFailed, fileUnreadable, isDamage, isMissing } from './errors.ts'
 import type { AppendFile, ByteRange, Files } from './files.ts'
 import { openCheckpointDb } from './leveldb/checkpoint-db.ts'
-import { trimLevelDb } from './leveldb/copy.ts'
+import { removeObsoleteFiles } from './leveldb/copy.ts'
 import { readLevelDb } from './leveldb/read.ts'
 import { readDiskSpace } from './usage.ts'
-import { readMark, SyncMark } from './wal/sync-mark.ts'
+import { readSyncMark, SyncMark } from './wal/sync-mark.ts'
 import type { WriteHold } from './write-hold.ts'
 
 /**
@@ -28,13 +28,13 @@ export const WRITE_BUFFER_BYTES = 32 * 1024 * 1024
 
 export interface SystemFilesOptions {
   readonly writeBufferBytes?: number | undefined
-  /** Without a hold, a write fails if the storage folder has been deleted. */
-  readonly hold?: WriteHold
+  /** Blocks writes while the storage folder is deleted. Without it, such writes fail. */
+  readonly writeHold?: WriteHold
 }
 
 /** @param root The storage folder, relative to `directory`. */
 export function systemFiles(directory: string, root: string, options: SystemFilesOptions = {}): Files {
-  const { writeBufferBytes = WRITE_BUFFER_BYTES, hold } = options
+  const { writeBufferBytes = WRITE_BUFFER_BYTES, writeHold } = options
   const pathOf = (path: string): string => join(directory, root, path)
   const wrapRead = <T>(path: string, work: Promise<T>): Promise<T> =>
     work.catch((error: unknown) => Promise.reject(fileUnreadable(directory, join(root, path), error)))
@@ -45,11 +45,11 @@ export function systemFiles(directory: string, root: string, options: SystemFile
   const inFolder = async <T>(folder: string, work: () => Promise<T>): Promise<T> => {
     for (;;) {
       try {
-        await hold?.waiting
+        await writeHold?.released
         await makeFolder(folder)
         return await work()
       } catch (error) {
-        if (isDamage(error) || !isMissing(error) || hold?.begin() !== true) throw toWriteError(error)
+        if (isDamage(error) || !isMissing(error) || writeHold?.begin() !== true) throw toWriteError(error)
       }
     }
   }
@@ -58,11 +58,11 @@ export function systemFiles(directory: string, root: string, options: SystemFile
     read: (path) => wrapRead(path, readFile(pathOf(path))),
     readRanges: (path, ranges) => wrapRead(path, readRanges(pathOf(path), ranges)),
     openToAppend: (path, length) =>
-      inFolder(dirname(pathOf(path)), () => openToAppend(pathOf(path), length, toWriteError, hold)),
+      inFolder(dirname(pathOf(path)), () => openToAppend(pathOf(path), length, toWriteError, writeHold)),
     remove: (path) => wrapWrite(rm(pathOf(path), { recursive: true, force: true })),
-    readMark: (folder) => wrapRead(folder, readMark(pathOf(folder))).then((mark) => mark?.count),
-    openMark: (folder) => inFolder(pathOf(folder), () => SyncMark.open(pathOf(folder))),
-    readDb: (folder, take, throttle) => readLevelDb(locationOf(folder), take, throttle),
+    readSyncMark: (folder) => wrapRead(folder, readSyncMark(pathOf(folder))).then((mark) => mark?.count),
+    openSyncMark: (folder) => inFolder(pathOf(folder), () => SyncMark.open(pathOf(folder))),
+    readDb: (folder, visit, throttle) => readLevelDb(locationOf(folder), visit, throttle),
     openDb: (folder, original) =>
       inFolder(pathOf(folder), () =>
         openCheckpointDb(
@@ -71,9 +71,9 @@ export function systemFiles(directory: string, root: string, options: SystemFile
           writeBufferBytes,
         ),
       ),
-    trimDb: (folder) => wrapWrite(trimLevelDb(locationOf(folder))),
+    removeObsoleteDbFiles: (folder) => wrapWrite(removeObsoleteFiles(locationOf(folder))),
     diskSpace: () => readDiskSpace(directory),
-    damaged: (damage) => dataDamaged(directory, { ...damage, file: join(root, damage.file) }),
+    damageError: (damage) => dataDamaged(directory, { ...damage, file: join(root, damage.file) }),
   }
 }
 
@@ -110,7 +110,7 @@ async function openToAppend(
   path: string,
   length: number,
   toWriteError: (error: unknown) => Error,
-  hold: WriteHold | undefined,
+  writeHold: WriteHold | undefined,
 ): Promise<AppendFile> {
   const file = await open(path, APPEND_FLAGS, 0o600)
   try {
@@ -124,7 +124,7 @@ async function openToAppend(
   return {
     async append(bytes) {
       try {
-        if (hold?.waiting !== undefined) await hold.waiting
+        if (writeHold?.released !== undefined) await writeHold.released
         for (let at = 0; at < bytes.length; ) at += await writeAt(file, bytes, at, end + at)
         if (!USES_O_DSYNC) await file.datasync()
       } catch (error) {

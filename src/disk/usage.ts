@@ -15,14 +15,14 @@ const CACHE_MS = 5_000
 export interface DiskSpace {
   /** The space that is available to this user. */
   readonly freeBytes: number
-  readonly allBytes: number
+  readonly totalBytes: number
 }
 
 /** Returns undefined if the file system does not report its size. */
 export async function readDiskSpace(path: string): Promise<DiskSpace | undefined> {
   try {
     const space = toDiskSpace(await statfs(path))
-    return space.allBytes > 0 ? space : undefined
+    return space.totalBytes > 0 ? space : undefined
   } catch {
     return undefined
   }
@@ -37,7 +37,7 @@ export function nearestExistingPath(path: string): string {
 export function toDiskSpace(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): DiskSpace {
   // Older releases of Node.js do not report `frsize`.
   const unit = counts.frsize || counts.bsize
-  return { freeBytes: counts.bavail * unit, allBytes: counts.blocks * unit }
+  return { freeBytes: counts.bavail * unit, totalBytes: counts.blocks * unit }
 }
 
 export class DiskUsage {

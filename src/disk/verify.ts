@@ -19,11 +19,11 @@ import type { HistoryFiles } from './history/history-files.ts'
  */
 const ATTEMPTS = 3
 
-export interface VerifyResult {
+export interface StorageVerifyResult {
   /** Damage to the log or the checkpoint. Its `file` is relative to the data directory. */
   readonly damage: Damage | undefined
   /** Past events up to this index are unreadable. 0 if all are readable. */
-  readonly lostTo: number
+  readonly lostUpToIndex: number
 }
 
 export async function verifyCheckpoint(
@@ -37,9 +37,9 @@ export async function verifyCheckpoint(
     const { number, savedIndex } = generation
     try {
       const read = await readCheckpoint(files, number, { throttle })
-      const flaw = read.flaw ?? detectRollback(number, read.head, savedIndex)
-      if (flaw === undefined) return undefined
-      damage = files.damaged(flaw).damage
+      const fileDamage = read.fileDamage ?? detectRollback(number, read.header, savedIndex)
+      if (fileDamage === undefined) return undefined
+      damage = files.damageError(fileDamage).damage
     } catch (error) {
       if (!isDamage(error)) throw error
       damage = error.damage
@@ -50,10 +50,14 @@ export async function verifyCheckpoint(
   return damage
 }
 
-/** A truncated journal leaves an older checkpoint whose proof is still valid. The log may no longer reach back to that checkpoint. */
-function detectRollback(generation: number, { marks }: CheckpointHeader, savedIndex: Index): Damage | undefined {
-  if (marks.appliedIndex >= savedIndex) return undefined
-  const what = `it stands at entry ${marks.appliedIndex}, and was saved at entry ${savedIndex}`
+/** A truncated journal leaves an older checkpoint whose checksums are still valid. The log may no longer reach back to that checkpoint. */
+function detectRollback(
+  generation: number,
+  { marks: stateMetadata }: CheckpointHeader,
+  savedIndex: Index,
+): Damage | undefined {
+  if (stateMetadata.appliedIndex >= savedIndex) return undefined
+  const what = `it stands at entry ${stateMetadata.appliedIndex}, and was saved at entry ${savedIndex}`
   return { file: generationFolder(generation), what, missing: LAST_WRITES_LOST }
 }
 

@@ -2,32 +2,32 @@
  * Blocks the writes of a member whose files have been deleted.
  *
  * A write that succeeded would be acknowledged and then lost. A write that failed would end the process, whose memory may hold the last
- * copy. To the cluster, a hold looks like a hung disk. `server/health/directory-watch.ts` ends the hold.
+ * copy. To the cluster, a hold looks like a hung disk. `server/health/data-directory-monitor.ts` ends the hold.
  */
 import { StoreError } from '../store/errors.ts'
 
 export class WriteHold {
-  #isAllowed = false
+  #isEnabled = false
   #hold: PromiseWithResolvers<void> | undefined
 
   /** Whether holds are enabled, which requires a watcher that will end them. */
-  get isAllowed(): boolean {
-    return this.#isAllowed
+  get isEnabled(): boolean {
+    return this.#isEnabled
   }
 
   /** Resolves when the hold ends. Undefined while writes may proceed. */
-  get waiting(): Promise<void> | undefined {
+  get released(): Promise<void> | undefined {
     return this.#hold?.promise
   }
 
-  allow(): void {
-    this.#isAllowed = true
+  enable(): void {
+    this.#isEnabled = true
   }
 
-  /** @returns false if holds are not allowed. */
+  /** Starts blocking writes. @returns false if holds are not enabled. */
   begin(): boolean {
-    if (this.#isAllowed) this.#hold ??= Promise.withResolvers()
-    return this.#isAllowed
+    if (this.#isEnabled) this.#hold ??= Promise.withResolvers()
+    return this.#isEnabled
   }
 
   end(): void {
@@ -37,7 +37,7 @@ export class WriteHold {
 
   /** Called when the member stops. Writes that are being held fail from now on. */
   abort(): void {
-    this.#isAllowed = false
+    this.#isEnabled = false
     this.#hold?.promise.catch(() => {})
     this.#hold?.reject(new StoreError('MUSTER_DISK_FAILED', 'cannot save the data: the data directory is gone'))
   }

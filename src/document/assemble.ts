@@ -1,5 +1,6 @@
 /**
- * Rebuilds a document from its keys and shapes.
+ * Rebuilds a document (a YAML, JSON or TOML file stored as keys) from its keys and shapes. A shape records the lists, order and types that
+ * plain keys cannot express.
  *
  * The keys take precedence, since any client may have changed them. A node that is in the shape but not in the store is left out. A key
  * that is only in the store is appended as text.
@@ -11,11 +12,11 @@ import { type Shapes, shapeAt } from './shape.ts'
 type MutableNode = { -readonly [Field in keyof DocumentNode]: DocumentNode[Field] }
 
 /** @param keys The keys at and below `path`. Directories may be omitted unless they are empty. */
-export function assemble(path: string, keys: KeyValues, shapes: Shapes): DocumentNode {
-  return new Assembly(keys, shapes).build(path, '', shapeAt(shapes, path))
+export function assembleDocument(path: string, keys: KeyValues, shapes: Shapes): DocumentNode {
+  return new DocumentAssembler(keys, shapes).build(path, '', shapeAt(shapes, path))
 }
 
-class Assembly {
+class DocumentAssembler {
   readonly #keys: KeyValues
   readonly #shapes: Shapes
   /** The child paths of each non-empty directory. */
@@ -48,12 +49,17 @@ class Assembly {
     const exists = this.#keys.has(path) || this.#childPaths.has(path)
     if (!exists || (text !== undefined && this.#used.has(path))) return undefined
     this.#used.add(path)
-    const own = this.#shapes.get(path) ?? shape
-    if (text !== undefined) return { ...shape, type: compatibleType(own.type, text), text, children: [] }
-    const children = own.children.flatMap(
+    const effectiveShape = this.#shapes.get(path) ?? shape
+    if (text !== undefined) return { ...shape, type: compatibleType(effectiveShape.type, text), text, children: [] }
+    const children = effectiveShape.children.flatMap(
       (child) => this.#buildFromShape(joinKey(path, child.key), child, directories) ?? [],
     )
-    const node: MutableNode = { ...shape, type: isCollection(own) ? own.type : 'map', text: '', children }
+    const node: MutableNode = {
+      ...shape,
+      type: isCollection(effectiveShape) ? effectiveShape.type : 'map',
+      text: '',
+      children,
+    }
     directories.push([path, node])
     return node
   }

@@ -1,8 +1,8 @@
 /** A document as a tree, independent of its file format. The same tree without the text of its values is called a shape. */
 
 /** `bare` is unquoted text that some parsers read as another type: `no`, `0644`, a date. */
-export const TYPES = ['map', 'list', 'text', 'number', 'boolean', 'null', 'bare'] as const
-export type NodeType = (typeof TYPES)[number]
+export const NODE_TYPES = ['map', 'list', 'text', 'number', 'boolean', 'null', 'bare'] as const
+export type NodeType = (typeof NODE_TYPES)[number]
 
 /** Matches the maximum key depth that a member accepts. */
 export const DEPTH_MAX = 256
@@ -23,10 +23,10 @@ export interface DocumentNode {
 /** Values by path. Undefined stands for a directory. */
 export type KeyValues = ReadonlyMap<string, string | undefined>
 
-const NONE: readonly DocumentNode[] = []
+const NO_CHILDREN: readonly DocumentNode[] = []
 
 export function scalar(name: string, type: NodeType, text: string): DocumentNode {
-  return { name, key: name, isNameBare: false, type, text, children: NONE }
+  return { name, key: name, isNameBare: false, type, text, children: NO_CHILDREN }
 }
 
 export function collection(name: string, type: NodeType, children: readonly DocumentNode[]): DocumentNode {
@@ -37,7 +37,7 @@ export function isCollection({ type }: DocumentNode): boolean {
   return type === 'map' || type === 'list'
 }
 
-export function byName({ children }: DocumentNode): Map<string, DocumentNode> {
+export function childrenByName({ children }: DocumentNode): Map<string, DocumentNode> {
   return new Map(children.map((child) => [child.name, child]))
 }
 
@@ -63,7 +63,7 @@ export function mapTree(
 /** Merges maps recursively. Any other value, including a list, is replaced whole. */
 export function overlay(base: DocumentNode | undefined, overrides: DocumentNode): DocumentNode {
   if (base?.type !== 'map' || overrides.type !== 'map') return overrides
-  const children = byName(base)
+  const children = childrenByName(base)
   for (const child of overrides.children) children.set(child.name, overlay(children.get(child.name), child))
   return { ...overrides, children: [...children.values()] }
 }

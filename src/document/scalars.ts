@@ -47,8 +47,8 @@ export function formatScalar(
   if (format === undefined) return { type: 'text', text }
   if (type === 'number') {
     const decimal = decimalOf(text)
-    const fitting = [text, decimal, decimal.replace(/inf|nan/, '.$&')].find((one) => NUMBERS[format].test(one))
-    return fitting === undefined ? { type: 'text', text } : { type, text: fitting }
+    const validText = [text, decimal, decimal.replace(/inf|nan/, '.$&')].find((one) => NUMBERS[format].test(one))
+    return validText === undefined ? { type: 'text', text } : { type, text: validText }
   }
   if (format === 'yaml') return { type, text }
   if (type === 'boolean') return { type, text: text.toLowerCase() }

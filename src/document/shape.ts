@@ -5,14 +5,14 @@
  * ignored.
  */
 import {
-  byName,
+  childrenByName,
   DEPTH_MAX,
   type DocumentNode,
   isWithin,
   joinKey,
+  NODE_TYPES,
   type NodeType,
   selfAndAncestors,
-  TYPES,
   walk,
 } from './node.ts'
 
@@ -60,15 +60,15 @@ export function decodeShape(text: string | undefined): DocumentNode | undefined 
 }
 
 function nodeOf([name, type, rows = [], key = name, isNameBare]: ShapeRow, depth: number, chars: number): DocumentNode {
-  const isNamed = typeof name === 'string' && typeof key === 'string' && (depth === 0 || isKey(key))
-  if (!isNamed || !TYPES.includes(type) || depth > DEPTH_MAX || chars + key.length > PATH_CHARS_MAX)
+  const hasValidName = typeof name === 'string' && typeof key === 'string' && (depth === 0 || isValidRelativeKey(key))
+  if (!hasValidName || !NODE_TYPES.includes(type) || depth > DEPTH_MAX || chars + key.length > PATH_CHARS_MAX)
     throw new RangeError('no shape')
   const children = rows.map((row) => nodeOf(row, depth + 1, chars + key.length))
   return { name, key, isNameBare: isNameBare === true, type, text: '', children }
 }
 
 /** Whether `key` is a valid path for a node, relative to its parent. */
-export function isKey(key: string): boolean {
+export function isValidRelativeKey(key: string): boolean {
   return key.isWellFormed() && key.split('/').every((part) => !['', '.', '..', SHAPE_NAME].includes(part))
 }
 
@@ -109,7 +109,7 @@ export function revertedShape(
   const isSame = (a?: DocumentNode, b?: DocumentNode): boolean => a?.type === b?.type && a?.key === b?.key
   if (before === undefined || !isSame(after, current)) return current
   if (after === undefined || current === undefined || !isSame(before, after)) return before
-  const [changed, children] = [byName(after), byName(current)]
+  const [changed, children] = [childrenByName(after), childrenByName(current)]
   for (const child of before.children) {
     const reverted = revertedShape(child, changed.get(child.name), children.get(child.name))
     if (reverted !== undefined) children.set(child.name, reverted)
@@ -125,6 +125,6 @@ export function* retypedPaths(
 ): Generator<string, void, void> {
   if (before === undefined || after === undefined) return
   if (before.type !== after.type) yield path
-  const old = byName(before)
+  const old = childrenByName(before)
   for (const child of after.children) yield* retypedPaths(old.get(child.name), child, joinKey(path, child.key))
 }

@@ -23,10 +23,10 @@ export const VERBATIM: ScalarTag = {
 /** Some parsers reject these characters, or treat them as line breaks. */
 const UNPRINTABLE = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g
 
-/** @param hasBlocks Whether multi-line text is written as a block scalar. */
-export function yamlOf(top: DocumentNode, hasBlocks: boolean): string {
+/** @param useBlockScalars Whether multi-line text is written as a block scalar. */
+export function yamlOf(top: DocumentNode, useBlockScalars: boolean): string {
   const textOf = (text: string): unknown => {
-    const needsEscapes = text.search(UNPRINTABLE) !== -1 || (!hasBlocks && /[\n\t]/.test(text))
+    const needsEscapes = text.search(UNPRINTABLE) !== -1 || (!useBlockScalars && /[\n\t]/.test(text))
     if (!needsEscapes && typeInYaml(text) === 'text' && text !== '<<' && text !== '=') return text
     return new Verbatim(
       JSON.stringify(text).replace(UNPRINTABLE, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`),
@@ -34,11 +34,16 @@ export function yamlOf(top: DocumentNode, hasBlocks: boolean): string {
   }
   const nameOf = ({ name, isNameBare }: DocumentNode): unknown =>
     isNameBare && typeInYaml(name) !== 'text' ? new Verbatim(name) : textOf(name)
-  const plain = (node: DocumentNode): unknown => {
-    if (node.type === 'list') return node.children.map(plain)
-    if (node.type === 'map') return new Map(node.children.map((child) => [nameOf(child), plain(child)]))
+  const toYamlValue = (node: DocumentNode): unknown => {
+    if (node.type === 'list') return node.children.map(toYamlValue)
+    if (node.type === 'map') return new Map(node.children.map((child) => [nameOf(child), toYamlValue(child)]))
     const { type, text } = formatScalar(node, 'yaml')
     return type === 'text' ? textOf(text) : new Verbatim(text)
   }
-  return stringify(plain(top), { customTags: [VERBATIM], compat: 'yaml-1.1', lineWidth: 0, doubleQuotedAsJSON: true })
+  return stringify(toYamlValue(top), {
+    customTags: [VERBATIM],
+    compat: 'yaml-1.1',
+    lineWidth: 0,
+    doubleQuotedAsJSON: true,
+  })
 }

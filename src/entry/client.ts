@@ -7,7 +7,7 @@
 import './check-node.ts'
 import { type Registered, type RegisterOptions, register } from '../agents/register/register.ts'
 import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../catalog/discover.ts'
-import { MusterClient as KeysClient } from '../client/client.ts'
+import { MusterClient as KeyValueClient } from '../client/client.ts'
 import { Election } from '../client/coordination/election.ts'
 import { acquireLock, type Lock, type LockOptions } from '../client/coordination/lock.ts'
 import { openSession, type Session, type SessionOptions } from '../client/coordination/session.ts'
@@ -89,7 +89,7 @@ export type { DocumentValue } from '../document/json.ts'
  * await using lock = await client.lock('/jobs/nightly')
  * await runJob({ fence: lock.fence, signal: lock.signal })
  */
-export class MusterClient extends KeysClient {
+export class MusterClient extends KeyValueClient {
   /** Opens a session, a heartbeat that keeps locks and leaderships alive. @throws RangeError; ClientError; the signal's reason. */
   session(options?: SessionOptions): Promise<Session> {
     return openSession(this, options)

@@ -65,7 +65,7 @@ export interface Ports {
   readonly peer: number
 }
 
-const OWN_OPTIONS: ReadonlySet<string> = new Set([
+const EMBEDDED_ONLY_OPTIONS: ReadonlySet<string> = new Set([
   ...['name', 'dataDir', 'host', 'port', 'peerPort', 'initialCluster', 'logger', 'signal', 'clock'],
 ])
 const EXCLUDED_OPTIONS: ReadonlySet<string> = new Set<ExcludedOption>([
@@ -102,19 +102,19 @@ export function serverConfig(options: ServerOptions, dataDir: string, ports: Por
   ]
   const loaded = loadConfig(args, {})
   if ('config' in loaded) return loaded.config
-  const [sentence = ''] = (loaded.exit.stderr ?? '').split('\n')
-  throw new RangeError(sentence.replace(/^musterd: /, ''))
+  const [firstLine = ''] = (loaded.exit.stderr ?? '').split('\n')
+  throw new RangeError(firstLine.replace(/^musterd: /, ''))
 }
 
 /** Adds a random cluster token, so that clusters that reuse the same free port one after the other get different ids. */
 function singleMemberArgs(options: ServerOptions): readonly string[] {
-  const isNamed = (options.initialClusterToken ?? options.discovery ?? options.discoverySrv) !== undefined
-  return isNamed ? [] : [`--initial-cluster-token=${randomUUID()}`]
+  const hasClusterToken = (options.initialClusterToken ?? options.discovery ?? options.discoverySrv) !== undefined
+  return hasClusterToken ? [] : [`--initial-cluster-token=${randomUUID()}`]
 }
 
 function overrideArgs(options: ServerOptions): readonly string[] {
   return Object.entries(options).flatMap(([key, value]) => {
-    if (OWN_OPTIONS.has(key) || value === undefined) return []
+    if (EMBEDDED_ONLY_OPTIONS.has(key) || value === undefined) return []
     const option = EXCLUDED_OPTIONS.has(key) ? undefined : OPTIONS[key as OptionKey]
     if (option === undefined) throw new RangeError(`"${key}" is not an option of an embedded server`)
     return [`--${option.flag}=${Array.isArray(value) ? value.join(',') : String(value)}`]

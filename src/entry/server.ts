@@ -89,18 +89,18 @@ async function startAt(options: ServerOptions, ports: Ports, log: Logger): Promi
       signal: options.signal,
       ...clockOptionsOf(options.clock),
     })
-    const server = new Embedded(member, dataDir, removeData)
-    await server.untilReady(options.signal)
+    const server = new RunningEmbeddedServer(member, dataDir, removeData)
+    await server.waitUntilReady(options.signal)
     return server
   } catch (error) {
     // Ignore errors from stopping, so that the caller gets the original error.
-    await member?.stop({ handOver: false }).catch(() => {})
+    await member?.stop({ transfersLeadership: false }).catch(() => {})
     await removeData()
     throw error
   }
 }
 
-class Embedded implements EmbeddedServer {
+class RunningEmbeddedServer implements EmbeddedServer {
   readonly dataDir: string
   readonly finished: Promise<Error | undefined>
   readonly #member: RunningMember
@@ -108,7 +108,7 @@ class Embedded implements EmbeddedServer {
   readonly #clients = new Set<MusterClient>()
   #clientUrls: readonly string[] = []
   #stopping: Promise<void> | undefined
-  #unlisten = (): void => {}
+  #removeAbortListener = (): void => {}
 
   constructor(member: RunningMember, dataDir: string, removeData: () => Promise<void>) {
     this.#member = member
@@ -142,7 +142,7 @@ class Embedded implements EmbeddedServer {
   }
 
   /** Resolves once the server serves clients. From then on, the signal stops the server. @throws the startup error; the signal's reason. */
-  async untilReady(signal: AbortSignal | undefined): Promise<void> {
+  async waitUntilReady(signal: AbortSignal | undefined): Promise<void> {
     const ended = this.#member.finished.then((error) => {
       throw error ?? new Error('the server was stopped while it started')
     })
@@ -154,14 +154,14 @@ class Embedded implements EmbeddedServer {
       else aborted.reject(signal?.reason)
     }
     signal?.addEventListener('abort', abort, { once: true })
-    this.#unlisten = () => signal?.removeEventListener('abort', abort)
+    this.#removeAbortListener = () => signal?.removeEventListener('abort', abort)
     this.#member.ready.catch(() => {})
     try {
       signal?.throwIfAborted()
       await Promise.race([this.#member.ready, ended, aborted.promise])
       signal?.throwIfAborted()
     } catch (error) {
-      this.#unlisten()
+      this.#removeAbortListener()
       throw error
     }
     this.#clientUrls = [...this.#member.clientUrls]
@@ -188,10 +188,10 @@ class Embedded implements EmbeddedServer {
   }
 
   async #stop(handOver: boolean): Promise<void> {
-    this.#unlisten()
+    this.#removeAbortListener()
     await Promise.all([...this.#clients].map((client) => client.close()))
     try {
-      await this.#member.stop({ handOver })
+      await this.#member.stop({ transfersLeadership: handOver })
     } finally {
       await this.#removeData()
     }

@@ -1,9 +1,9 @@
 /**
  * A clock for tests, which lets a test expire keys with a TTL without waiting for them.
  *
- * This is its public interface. The implementation is in `server/skipped-time.ts`.
+ * This is its public interface. The implementation is in `server/fast-forward-clock.ts`.
  */
-import { SkippedTime } from '../server/skipped-time.ts'
+import { FastForwardClock } from '../server/fast-forward-clock.ts'
 
 /**
  * The TTL clock of a cluster. It runs in real time, and can also be advanced. Give the same clock to all servers of a cluster. Clients use
@@ -30,12 +30,12 @@ export interface TestClock {
  * await clock.advance(30_000)
  */
 export function testClock(): TestClock {
-  return new SkippedTime()
+  return new FastForwardClock()
 }
 
 /** The member options for a clock. @throws RangeError if the clock was not created by `testClock`. */
-export function clockOptionsOf(clock: TestClock | undefined): { readonly time?: SkippedTime } {
+export function clockOptionsOf(clock: TestClock | undefined): { readonly time?: FastForwardClock } {
   if (clock === undefined) return {}
-  if (!(clock instanceof SkippedTime)) throw new RangeError('"clock" is one that testClock() made')
+  if (!(clock instanceof FastForwardClock)) throw new RangeError('"clock" is one that testClock() made')
   return { time: clock }
 }

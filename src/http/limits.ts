@@ -15,11 +15,11 @@ export interface HttpLimits {
    * The total size of the large writes in progress. A write that exceeds it runs alone. Further writes are queued.
    * `keys/large-write-queue.ts`.
    */
-  readonly largeBytesMax: number
+  readonly largeWritesBytesMax: number
   /** How long a large write may be queued. If exceeded: error 300. `keys/large-write-queue.ts`. */
   readonly largeWaitMsMax: number
   /** The size of the request line and headers. If exceeded: 431, and the connection is closed. `node:http`. */
-  readonly headBytesMax: number
+  readonly headerBytesMax: number
   /**
    * The size of a key in UTF-8, and its number of path segments. For a POST, both include the generated name. If exceeded: error 209. Each
    * ancestor directory has its own record and row with its full path, so a key's cost grows with its depth times its length.
@@ -51,8 +51,8 @@ export interface HttpLimits {
    */
   readonly locksMax: number
   /**
-   * Listings rendered concurrently (if exceeded: error 300, `keys/handler.ts`), and requests waiting for a digest (if exceeded: 503,
-   * `muster/status.ts`).
+   * Listings rendered concurrently (if exceeded: error 300, `keys/handler.ts`), and requests waiting for a digest of the store (if
+   * exceeded: 503, `muster/status.ts`).
    */
   readonly listingsMax: number
   /**
@@ -73,8 +73,8 @@ export interface HttpLimits {
    * The size of the cache of Consul API responses, and also of the cache of small listings. The oldest are evicted.
    * `response/body-cache.ts`.
    */
-  readonly keptBytesMax: number
-  /** Concurrent history searches, for `history` and `revert`. If exceeded: error 300. `changes/history-reader.ts`. */
+  readonly bodyCacheBytesMax: number
+  /** Concurrent history searches, for `history` and `revert`. If exceeded: error 300. `changes/history-searcher.ts`. */
   readonly historyReadsMax: number
   /** Bytes buffered for one slow stream. Further events are sent from the history as the client reads. `keys/fan-out.ts`. */
   readonly streamBufferBytesMax: number
@@ -82,10 +82,10 @@ export interface HttpLimits {
    * The time from a request's first byte to the end of its headers. For the first request it starts when the connection opens. If exceeded:
    * 408, and the connection is closed. `node:http`.
    */
-  readonly headMsMax: number
+  readonly headersMsMax: number
   /** The time from a request's first byte to the end of its body. If exceeded: 408, and the connection is closed. `node:http`. */
   readonly requestMsMax: number
-  /** How often `headMsMax` and `requestMsMax` are checked. `node:http`. */
+  /** How often `headersMsMax` and `requestMsMax` are checked. `node:http`. */
   readonly timeoutCheckIntervalMs: number
   /** How long a client may leave a response unread. If exceeded, the connection is closed. `response/send.ts`, `keys/listing.ts`. */
   readonly stallMsMax: number
@@ -97,9 +97,9 @@ export const HTTP_LIMITS: HttpLimits = {
   bodyBytesMax: 10 * 1024 * 1024,
   valueBytesMax: 0,
   bodiesBytesMax: 256 * 1024 * 1024,
-  largeBytesMax: 4 * 1024 * 1024,
+  largeWritesBytesMax: 4 * 1024 * 1024,
   largeWaitMsMax: 5_000,
-  headBytesMax: 64 * 1024,
+  headerBytesMax: 64 * 1024,
   keyBytesMax: 4096,
   keySegmentsMax: 256,
   connectionsMax: 20_000,
@@ -113,11 +113,11 @@ export const HTTP_LIMITS: HttpLimits = {
   exportsMax: 4,
   catalogBytesMax: 256 * 1024 * 1024,
   consulKeysMax: 100_000,
-  keptBytesMax: 8 * 1024 * 1024,
+  bodyCacheBytesMax: 8 * 1024 * 1024,
   historyReadsMax: 8,
   passwordsWaitingMax: 1000,
   streamBufferBytesMax: 1024 * 1024,
-  headMsMax: 60_000,
+  headersMsMax: 60_000,
   requestMsMax: 300_000,
   timeoutCheckIntervalMs: 5_000,
   stallMsMax: 120_000,

@@ -13,9 +13,9 @@ import type { Log } from '../platform/logger.ts'
 import { withHostCheck } from './access/host-whitelist.ts'
 import { metricsOnly } from './access/metrics-only.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
-import { VERSION } from './etcd/health.ts'
+import { VERSION_BODY } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
-import { sendEarly } from './response/send.ts'
+import { sendAndClose } from './response/send.ts'
 
 /** The startup progress of a member that is not serving yet. */
 export interface LoadingProgress {
@@ -25,7 +25,7 @@ export interface LoadingProgress {
   /** The fraction of rows read, from 0 to 1. */
   readonly share: number
   /** A human-readable description of the progress and of what the member is waiting for. It is shown to unauthenticated clients too. */
-  readonly sentence: string
+  readonly message: string
 }
 
 /** A member that has loaded its data but cannot reach a quorum. It may be the only survivor, so operators can inspect it and back it up. */
@@ -45,12 +45,12 @@ export interface LoadingServerOptions {
   readonly name: string
   /** muster's own version. */
   readonly version: string
-  readonly loading: () => LoadingProgress
-  readonly stranded?: () => QuorumlessMember | undefined
+  readonly getProgress: () => LoadingProgress
+  readonly quorumlessMember?: () => QuorumlessMember | undefined
 }
 
-const JSON_TYPE = ['Content-Type', 'application/json']
-const TEXT = ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8']
+const JSON_HEADERS = ['Content-Type', 'application/json']
+const METRICS_HEADERS = ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8']
 
 /** Stands in for the member's main server during startup. */
 export class LoadingServer {
@@ -61,26 +61,26 @@ export class LoadingServer {
   constructor(options: LoadingServerOptions) {
     const limits = { ...HTTP_LIMITS, ...options.limits }
     const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
-      const stranded = options.stranded?.()
-      if (stranded !== undefined && request.url?.split('?', 1)[0] === '/muster/v1/snapshot') {
+      const quorumlessMember = options.quorumlessMember?.()
+      if (quorumlessMember !== undefined && request.url?.split('?', 1)[0] === '/muster/v1/snapshot') {
         response.shouldKeepAlive = false
-        stranded.handleRequest(request, response)
+        quorumlessMember.handleRequest(request, response)
         return
       }
-      const { status, pairs, body } = responseFor(request.url ?? '/', options)
-      sendEarly(response, status, pairs, request.method === 'HEAD' ? '' : body)
+      const { status, headers, body } = responseFor(request.url ?? '/', options)
+      sendAndClose(response, status, headers, request.method === 'HEAD' ? '' : body)
     }
     const { log, makeSecureServer } = options
-    const parts = {
+    const sharedOptions = {
       log,
       makeSecureServer,
       listener: withHostCheck(options.hostWhitelist, handleRequest, { ownNames: options.ownNames }),
     }
-    this.clients = new Listeners({ ...parts, limits })
+    this.clients = new Listeners({ ...sharedOptions, limits })
     this.metrics = new Listeners({
-      ...parts,
+      ...sharedOptions,
       limits: { ...limits, connectionsMax: limits.metricsConnectionsMax },
-      listener: metricsOnly(parts.listener),
+      listener: metricsOnly(sharedOptions.listener),
     })
   }
 
@@ -92,32 +92,36 @@ export class LoadingServer {
 
 function responseFor(
   url: string,
-  { name, version, loading, stranded }: LoadingServerOptions,
-): { readonly status: number; readonly pairs: readonly string[]; readonly body: string } {
-  const { phase, rows, share, sentence } = loading()
-  const cause = `this member does not serve yet: ${sentence}`
+  { name, version, getProgress, quorumlessMember }: LoadingServerOptions,
+): { readonly status: number; readonly headers: readonly string[]; readonly body: string } {
+  const { phase, rows, share, message } = getProgress()
+  const cause = `this member does not serve yet: ${message}`
   switch (url.split('?', 1)[0]) {
     case '/version':
-      return { status: 200, pairs: JSON_TYPE, body: VERSION }
+      return { status: 200, headers: JSON_HEADERS, body: VERSION_BODY }
     case '/health':
-      return { status: 503, pairs: JSON_TYPE, body: `${JSON.stringify({ health: 'false', reason: 'LOADING' })}\n` }
+      return { status: 503, headers: JSON_HEADERS, body: `${JSON.stringify({ health: 'false', reason: 'LOADING' })}\n` }
     case '/muster/v1/status': {
       const status = {
         version,
         member: { name },
-        ...stranded?.()?.status(),
+        ...quorumlessMember?.()?.status(),
         role: 'loading',
         loading: { phase, rows, share },
         // Clients show this field of any error response.
         message: cause,
       }
-      return { status: 503, pairs: [...JSON_TYPE, 'X-Muster-Version', version], body: `${JSON.stringify(status)}\n` }
+      return {
+        status: 503,
+        headers: [...JSON_HEADERS, 'X-Muster-Version', version],
+        body: `${JSON.stringify(status)}\n`,
+      }
     }
     case '/metrics': {
       const help = '# HELP muster_loading_ratio How much of its data this member has read, while it does not serve yet.'
       return {
         status: 200,
-        pairs: TEXT,
+        headers: METRICS_HEADERS,
         body: `${help}\n# TYPE muster_loading_ratio gauge\nmuster_loading_ratio ${share}\n`,
       }
     }
@@ -125,7 +129,7 @@ function responseFor(
       const code = ErrorCode.leaderElection
       const { status, message } = ERRORS[code]
       const error = { errorCode: code, message, cause, index: 0 }
-      return { status, pairs: JSON_TYPE, body: `${JSON.stringify(error)}\n` }
+      return { status, headers: JSON_HEADERS, body: `${JSON.stringify(error)}\n` }
     }
   }
 }

@@ -42,7 +42,7 @@ export interface RenewSuccess {
   readonly found: readonly (Node | undefined)[]
 }
 
-/** The result of a renewal. The only store failure is error 110, from its fence. */
+/** The result of a renewal. The only store failure is error 110: the caller's permissions changed before the renewal was applied. */
 export type ClusterRenewResult = RenewSuccess | CommandFailure | ClusterRefusal
 
 /** The routes' view of the store. Do not hold on to its objects: they may be replaced when a snapshot is installed. */
@@ -50,13 +50,14 @@ export interface StoreView {
   readonly tree: Keyspace
   readonly watchers: WatchHub
   /** Users, roles, and whether authentication is enabled. */
-  readonly auth: AuthSource & Pick<AuthTable, 'writtenAt'>
+  readonly auth: AuthSource & Pick<AuthTable, 'modifiedIndexOf'>
   readonly storeIndex: number
-  /** The end of the gap, if a forced recovery has skipped this store index. */
-  gapAround(index: number): number | undefined
+  /** Returns the end of the skipped range if a forced recovery has skipped this store index, otherwise undefined. */
+  indexGapEnd(index: number): number | undefined
   countGet(ok: boolean): void
   /**
-   * Computes a digest of the tree, marks and members as they are now. It is equal on all members at the same applied index.
+   * Computes a digest of the tree, the store's metadata and the members as they are now. It is equal on all members at the same applied
+   * index.
    *
    * Each `next` does about a millisecond of work, and the last one returns the digest. It takes references to the whole tree at once, so it
    * is meant for operators and tests, one run at a time.
@@ -184,7 +185,7 @@ export interface ConsensusPort {
    * Proposes a command. `done` is called exactly once, synchronously if the command is refused immediately.
    *
    * @param author The requester. If given, the command's events record the author and the time.
-   * @param fence If the command does not pass the fence, the outcome is error 110 and nothing is changed.
+   * @param fence The auth records that authorized the write. If one has changed since, the outcome is error 110 and nothing is written.
    */
   write(command: Command, done: (result: ClusterWriteResult) => void, author?: string, fence?: Fence): void
   /** Restarts TTLs, in a log entry that other renewals may share. */
@@ -205,14 +206,14 @@ export interface MemberPort {
   /** Raft index up to which this member has applied the log. */
   readonly appliedIndex: number
   /** The number of writes and quorum reads in flight. */
-  readonly waiting: number
+  readonly inFlightCount: number
   /** Leader changes that this member has seen. */
   readonly leaderChanges: number
   /** This member's estimate of the replicated clock, used for a node's remaining `ttl`. */
   clockNowMs(): number
   /** Wall time, for `expiration`. Milliseconds. */
   wallNowMs(): number
-  /** The random id of this cluster incarnation, if it has one. */
+  /** The random id of this cluster incarnation (one bootstrap of the cluster), if it has one. `founding` is its name on the wire. */
   readonly founding?: string | undefined
   /** Random ids of the members' data directories, by member id. */
   readonly disks?: Readonly<Record<string, string>>
@@ -229,8 +230,8 @@ export interface MemberPort {
   readonly memberChanges: MemberChangesPort
   /** Id of the leader, or undefined during an election. */
   leader(): string | undefined
-  /** Whether a leader is known and reachable; for `/health`. */
-  healthy(done: (ok: boolean) => void): void
+  /** Checks whether a leader is known and reachable, and whether this member has caught up with it. */
+  checkLeader(done: (ok: boolean) => void): void
   /** Returns the active alarms. */
   alarms(): readonly AlarmView[]
   selfStats(): SelfStats
@@ -242,9 +243,9 @@ export interface MemberPort {
   /** Records that a client has read a complete copy of all keys, including hidden ones. */
   recordExport(): void
   /** The time of the last `recordExport` in milliseconds since 1970, or 0 if there was none since this member started. */
-  readonly exportedWallMs: number
+  readonly lastExportWallMs: number
   /** Opens a backup of the current state. Rejects if the disk cannot be read or the member stops. */
-  openSavedState(): Promise<BackupStream>
+  openBackup(): Promise<BackupStream>
   /**
    * Returns the metrics in Prometheus text format.
    * @param mayRead Whether the caller may read a directory, in addition to those that guests may read.

@@ -64,7 +64,7 @@ export class HttpServer {
   readonly app: FastifyInstance
   readonly #keys: KeysHandler
   readonly #streams: EventStreams
-  readonly #waiters: BlockedQueries
+  readonly #blockedQueries: BlockedQueries
   readonly #listeners: Listeners
   /** The listeners that serve only metrics and health. */
   readonly #metricsListeners: Listeners
@@ -78,7 +78,7 @@ export class HttpServer {
     const cors = new Cors(options.cors)
     const clients = new ClientTable(log, this.#shutdown.signal)
     const createLimit = (limit: keyof HttpLimits): SharedLimit => new SharedLimit(limits[limit], limit, clients)
-    const budget = createLimit('bodiesBytesMax')
+    const bodyBudget = createLimit('bodiesBytesMax')
     const audit = new Audit(options.auditLog ?? log, this.#shutdown.signal)
     const context: RouteContext = {
       audit,
@@ -87,22 +87,27 @@ export class HttpServer {
       member,
       log,
       limits,
-      budget,
+      bodyBudget,
       clients,
       createLimit,
       guard: new Guard({ member, audit, limits, clients, clientCertAuth: options.clientCertAuth ?? false }),
       meter: options.metrics?.requests ?? new RequestMeter(),
       version: options.version ?? '0.0.0',
-      slices: new TimeSlicer(limits.sliceMsMax),
+      slicer: new TimeSlicer(limits.sliceMsMax),
       inFlight: createLimit('inFlightMax'),
-      large: new LargeWriteQueue(limits, budget),
+      largeWrites: new LargeWriteQueue(limits, bodyBudget),
       closing: this.#shutdown.signal,
     }
     this.#keys = new KeysHandler(context)
     this.#streams = new EventStreams(context)
-    this.#waiters = new BlockedQueries(createLimit('watchersMax'))
+    this.#blockedQueries = new BlockedQueries(createLimit('watchersMax'))
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
-    this.app = buildApp(context, { ...options, keys: this.#keys, streams: this.#streams, waiters: this.#waiters })
+    this.app = buildApp(context, {
+      ...options,
+      keys: this.#keys,
+      streams: this.#streams,
+      blockedQueries: this.#blockedQueries,
+    })
     options.metrics?.counter(
       'muster_refused_total',
       'Requests and connections that a limit has refused.',
@@ -114,25 +119,25 @@ export class HttpServer {
       () => audit.failedLogins,
     )
     const route = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
-    const front: HttpListener = (request, response) => {
+    const recordAndRoute: HttpListener = (request, response) => {
       clients.recordRequest(request.socket)
       route(request, response)
     }
-    this.handleRequest = (request, response) => void this.app.ready().then(() => front(request, response))
+    this.handleRequest = (request, response) => void this.app.ready().then(() => recordAndRoute(request, response))
     const hosts = options.hostWhitelist ?? []
-    const listener = withHostCheck(hosts, front, {
+    const listener = withHostCheck(hosts, recordAndRoute, {
       ownNames: options.ownNames,
       hasCertificateFor: options.hasCertificateFor,
       checkLogin: (request, done) => context.guard.identify(request, ({ user }) => done(user !== undefined)),
       cors,
     })
-    const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, supportsHalfClose: true }
-    // The fast path ignores the `Host` and `StateOrigin` headers, which a host whitelist and CORS need.
+    const sharedOptions = { limits, log, clients, makeSecureServer: options.makeSecureServer, supportsHalfClose: true }
+    // The fast path ignores the `Host` and `Origin` headers, which a host whitelist and CORS need.
     const usesFastPath = !restrictsAllClients(hosts) && (options.cors === undefined || options.cors.length === 0)
     const serveFastPath = usesFastPath ? createFastPathHandler(this.#keys, this.#streams, context) : undefined
-    this.#listeners = new Listeners({ ...parts, listener, servePlain: serveFastPath })
+    this.#listeners = new Listeners({ ...sharedOptions, listener, serveFastPath })
     this.#metricsListeners = new Listeners({
-      ...parts,
+      ...sharedOptions,
       // A separate limit, so that monitoring can connect even when clients have used up their connections.
       limits: { ...limits, connectionsMax: limits.metricsConnectionsMax },
       listener: metricsOnly(listener),
@@ -155,10 +160,10 @@ export class HttpServer {
   }
 
   /** Takes over the listening sockets of the loading server. */
-  async takeOver(early: LoadingServer): Promise<void> {
+  async takeOver(loadingServer: LoadingServer): Promise<void> {
     await this.app.ready()
-    await this.#metricsListeners.takeOver(early.metrics)
-    await this.#listeners.takeOver(early.clients)
+    await this.#metricsListeners.takeOver(loadingServer.metrics)
+    await this.#listeners.takeOver(loadingServer.clients)
   }
 
   /** Returns the client URLs with their actual ports, in the order in which they were given. */
@@ -173,7 +178,7 @@ export class HttpServer {
 
   /** The number of open watches, event streams and blocking queries. */
   get watchers(): number {
-    return this.#keys.watches.count + this.#streams.count + this.#waiters.count
+    return this.#keys.watches.count + this.#streams.count + this.#blockedQueries.count
   }
 
   /**
@@ -183,7 +188,7 @@ export class HttpServer {
   onStale(): void {
     this.#keys.watches.closeAll()
     this.#streams.flushAll()
-    this.#waiters.checkAll()
+    this.#blockedQueries.checkAll()
   }
 
   /** Notifies the event streams that the member list has changed. */
@@ -213,7 +218,7 @@ export class HttpServer {
     const closed = [this.#listeners.close(graceMs), this.#metricsListeners.close(graceMs)]
     this.#keys.watches.closeAll()
     this.#streams.end()
-    this.#waiters.end()
+    this.#blockedQueries.end()
     this.#shutdown.abort()
     await Promise.all(closed)
   }

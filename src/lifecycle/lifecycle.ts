@@ -1,5 +1,6 @@
 /**
- * The lifecycle of one supervised program, as a state machine without I/O.
+ * The lifecycle of one supervised program, as a state machine without I/O. A program is "listed" while its address is in service discovery,
+ * and a hold keeps a running program unlisted. A trial tests whether it stays healthy with a new version of its configuration.
  *
  * An input only records a fact. Each step then derives the next actions from all facts, so no order of inputs needs a special case.
  */
@@ -34,16 +35,16 @@ export class Lifecycle {
   #dueMs = NEVER
   #hasNewVersion = false
   #isHeld = false
-  #stop: (StopRequest & { readonly crash?: string }) | undefined
+  #stopRequest: (StopRequest & { readonly crash?: string }) | undefined
   #forcedSignal: NodeJS.Signals | undefined
-  #status = 0
+  #exitStatus = 0
   #trial: Trial | undefined
   #checksStarted = 0
   /** Undefined while no health checks run. */
   #checkId: number | undefined
   #health: HealthResult | undefined
   #startedMs = NEVER
-  #hasPassed = false
+  #hasPassedCheck = false
 
   constructor(settings: LifecycleSettings) {
     this.#settings = settings
@@ -59,14 +60,14 @@ export class Lifecycle {
   }
 
   get isStartPending(): boolean {
-    return this.#hasNewVersion && this.#stop === undefined
+    return this.#hasNewVersion && this.#stopRequest === undefined
   }
 
   get isEnding(): boolean {
-    return this.#stop !== undefined
+    return this.#stopRequest !== undefined
   }
 
-  get isTooYoungToReload(): boolean {
+  get isInReloadGracePeriod(): boolean {
     return this.#phase === 'running' && this.#dueMs !== NEVER
   }
 
@@ -76,13 +77,14 @@ export class Lifecycle {
   }
 
   vitals(nowMs: number): ProgramVitals {
-    const { check, startMs } = this.#settings
+    const { check, startTimeoutMs } = this.#settings
     const run = {
-      upMs: Math.max(0, nowMs - this.#startedMs),
+      uptimeMs: Math.max(0, nowMs - this.#startedMs),
       exit: this.#phase === 'down' ? this.#exitText : undefined,
     }
     if (check === 'none') return { ...run, check }
-    if (this.#health === undefined || (!this.#hasPassed && run.upMs < startMs)) return { ...run, check: 'pending' }
+    if (this.#health === undefined || (!this.#hasPassedCheck && run.uptimeMs < startTimeoutMs))
+      return { ...run, check: 'pending' }
     return { ...run, check: this.#health.status === 'critical' ? 'failing' : 'passing', output: this.#health.output }
   }
 
@@ -90,7 +92,7 @@ export class Lifecycle {
   step(input: LifecycleInput, nowMs: number): readonly LifecycleOutput[] {
     if (this.#phase === 'ended' || (input.kind === 'checked' && input.id !== this.#checkId)) return []
     this.#record(input, nowMs)
-    if (this.#stop !== undefined) this.#trial = undefined
+    if (this.#stopRequest !== undefined) this.#trial = undefined
     return [
       ...this.#startIfDue(nowMs),
       ...this.#advanceTrial(nowMs, input.kind === 'checked' ? input.health : undefined),
@@ -116,31 +118,31 @@ export class Lifecycle {
         break
       case 'checked':
         this.#health = input.health
-        this.#hasPassed ||= input.health.isGood && input.health.status !== 'critical'
-        if (input.health.isGood && this.#settings.check === 'always') this.#dueMs = NEVER
+        this.#hasPassedCheck ||= input.health.isSuccess && input.health.status !== 'critical'
+        if (input.health.isSuccess && this.#settings.check === 'always') this.#dueMs = NEVER
         break
       case 'exited':
         this.#recordExit(input.status, input.mayRecover)
         break
       case 'unlisted':
-        this.#traffic.confirm(input.id, nowMs)
+        this.#traffic.confirmUnlisted(input.id, nowMs)
         break
       case 'hold':
         this.#isHeld = input.isHeld
         break
       case 'stop':
-        this.#stop ??= input
-        if (input.isDelivered === true && this.#phase === 'running')
-          this.#enter('stopping', nowMs + this.#settings.killMs)
+        this.#stopRequest ??= input
+        if (input.isAlreadySignalled === true && this.#phase === 'running')
+          this.#enter('stopping', nowMs + this.#settings.killTimeoutMs)
         break
       case 'force':
-        this.#stop ??= {}
+        this.#stopRequest ??= {}
         this.#forcedSignal = input.signal
         break
       case 'signal refused':
         this.#hasNewVersion = false
-        if (this.#stop === undefined) this.#enter('running', NEVER)
-        else this.#enter('abandoned', nowMs + this.#settings.abandonMs)
+        if (this.#stopRequest === undefined) this.#enter('running', NEVER)
+        else this.#enter('abandoned', nowMs + this.#settings.abandonTimeoutMs)
         break
       case 'tick':
         break
@@ -148,14 +150,15 @@ export class Lifecycle {
   }
 
   #recordExit(status: number, mayRecover: boolean): void {
-    this.#status = status
+    this.#exitStatus = status
     this.#enter('down', NEVER)
     const failsTrial = this.#trial !== undefined && status !== 0
-    if (!this.#hasNewVersion && !failsTrial && !mayRecover) this.#stop ??= status === 0 ? {} : { crash: this.#exitText }
+    if (!this.#hasNewVersion && !failsTrial && !mayRecover)
+      this.#stopRequest ??= status === 0 ? {} : { crash: this.#exitText }
   }
 
   get #exitText(): string {
-    return `the program exited with status ${this.#status}`
+    return `the program exited with status ${this.#exitStatus}`
   }
 
   get #hasProcess(): boolean {
@@ -164,25 +167,25 @@ export class Lifecycle {
 
   #startIfDue(nowMs: number): readonly LifecycleOutput[] {
     if (!this.isStartPending || this.#hasProcess) return []
-    const { check, startMs } = this.#settings
+    const { check, startTimeoutMs } = this.#settings
     this.#hasNewVersion = false
-    this.#hasPassed = false
+    this.#hasPassedCheck = false
     this.#startedMs = nowMs
-    this.#enter('running', nowMs + (check === 'always' ? startMs : RELOAD_GRACE_MS))
+    this.#enter('running', nowMs + (check === 'always' ? startTimeoutMs : RELOAD_GRACE_MS))
     return [{ kind: 'start' }]
   }
 
   #advanceTrial(nowMs: number, health: HealthResult | undefined): readonly LifecycleOutput[] {
     if (this.#trial === undefined || this.#hasNewVersion) return []
     const output: LifecycleOutput | undefined =
-      this.#phase === 'down' ? { kind: 'verdict', failure: this.#exitText } : this.#trial.advance(nowMs, health)
-    if (output?.kind === 'verdict') this.#trial = undefined
+      this.#phase === 'down' ? { kind: 'trialEnded', failure: this.#exitText } : this.#trial.advance(nowMs, health)
+    if (output?.kind === 'trialEnded') this.#trial = undefined
     return output === undefined ? [] : [output]
   }
 
   #desiredListing(): ListingState {
     const starting = { kind: 'unlist', status: 'critical', reason: 'starting' } as const
-    if (this.#stop !== undefined) return { kind: 'deregister', crash: this.#stop.crash }
+    if (this.#stopRequest !== undefined) return { kind: 'deregister', crash: this.#stopRequest.crash }
     if (this.#phase === 'new') return starting
     if (this.#phase === 'down') return { kind: 'unlist', status: 'critical', reason: this.#exitText }
     if (this.#hasNewVersion) return { kind: 'unlist', status: 'draining', reason: 'restarting' }
@@ -196,19 +199,20 @@ export class Lifecycle {
 
   #stopIfDue(nowMs: number): readonly LifecycleOutput[] {
     this.#traffic.advance(nowMs)
-    const isPlanned = this.#phase === 'running' && (this.#stop !== undefined || this.#hasNewVersion)
+    const isPlanned = this.#phase === 'running' && (this.#stopRequest !== undefined || this.#hasNewVersion)
     const isForced = this.#forcedSignal !== undefined && this.#hasProcess && this.traffic !== 'unlisting'
     if (!isForced && !(isPlanned && this.traffic === 'none')) return []
-    const signal = this.#forcedSignal ?? this.#stop?.signal ?? this.#settings.stopSignal
+    const signal = this.#forcedSignal ?? this.#stopRequest?.signal ?? this.#settings.stopSignal
     this.#forcedSignal = undefined
-    this.#enter('stopping', nowMs + this.#settings.killMs)
+    this.#enter('stopping', nowMs + this.#settings.killTimeoutMs)
     return [{ kind: 'signal', signal }]
   }
 
   /** Checks stop as soon as the program may be replaced, so that no result of one process counts for the next. */
   #startOrStopChecks(): readonly LifecycleOutput[] {
     const { check } = this.#settings
-    const isSteady = this.#phase === 'running' && this.#stop === undefined && !this.#hasNewVersion && !this.#isHeld
+    const isSteady =
+      this.#phase === 'running' && this.#stopRequest === undefined && !this.#hasNewVersion && !this.#isHeld
     const isWanted = isSteady && check !== 'none'
     if (isWanted === (this.#checkId !== undefined)) return []
     this.#health = undefined
@@ -224,9 +228,9 @@ export class Lifecycle {
   }
 
   #endIfDue(): readonly LifecycleOutput[] {
-    if (this.#stop === undefined || this.#hasProcess) return []
+    if (this.#stopRequest === undefined || this.#hasProcess) return []
     this.#enter('ended', NEVER)
-    return [{ kind: 'end', status: this.#status }]
+    return [{ kind: 'end', status: this.#exitStatus }]
   }
 
   #enter(phase: LifecyclePhase, dueMs: number): void {

@@ -17,24 +17,24 @@ export class TrafficState {
   }
 
   /** @returns the update to send to the store, or nothing if the state is unchanged. */
-  publish(presence: ListingState, nowMs: number): readonly LifecycleOutput[] {
-    const text = JSON.stringify(presence)
+  publish(listing: ListingState, nowMs: number): readonly LifecycleOutput[] {
+    const text = JSON.stringify(listing)
     if (text === this.#published) return []
     this.#published = text
-    if (presence.kind === 'list') {
+    if (listing.kind === 'list') {
       this.#id += 1
       this.#enter('listed', NEVER)
-    } else if (this.phase === 'listed') this.#enter('unlisting', nowMs + this.#settings.unlistMs)
-    return [{ ...presence, id: this.#id }]
+    } else if (this.phase === 'listed') this.#enter('unlisting', nowMs + this.#settings.unlistTimeoutMs)
+    return [{ ...listing, id: this.#id }]
   }
 
-  confirm(id: number, nowMs: number): void {
+  confirmUnlisted(id: number, nowMs: number): void {
     if (this.phase === 'unlisting' && id === this.#id) this.#enter('lingering', nowMs + this.#settings.lingerMs)
   }
 
   advance(nowMs: number): void {
     // The store may have removed the address and only its response was lost, so clients still get time to notice.
-    if (this.phase === 'unlisting' && nowMs >= this.dueMs) this.confirm(this.#id, nowMs)
+    if (this.phase === 'unlisting' && nowMs >= this.dueMs) this.confirmUnlisted(this.#id, nowMs)
     if (this.phase === 'lingering' && nowMs >= this.dueMs) this.#enter('none', NEVER)
   }
 

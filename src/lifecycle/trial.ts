@@ -4,7 +4,7 @@
  */
 import { type HealthResult, type LifecycleOutput, type LifecycleSettings, NEVER } from './types.ts'
 
-const PASSED: LifecycleOutput = { kind: 'verdict', failure: undefined }
+const PASSED: LifecycleOutput = { kind: 'trialEnded', failure: undefined }
 const CHECK_NOW: LifecycleOutput = { kind: 'check now' }
 
 export class Trial {
@@ -21,30 +21,35 @@ export class Trial {
 
   /** The trial starts with the first call. @param health A check result that has just arrived. */
   advance(nowMs: number, health: HealthResult | undefined): LifecycleOutput | undefined {
-    const { check, startMs } = this.#settings
+    const { check, startTimeoutMs } = this.#settings
     if (check === 'none') {
       if (this.#phase === 'new') this.#enter('settling', nowMs + this.settleMs)
       return nowMs >= this.dueMs ? PASSED : undefined
     }
     if (this.#phase === 'new') {
-      this.#enter('starting', nowMs + startMs)
+      this.#enter('starting', nowMs + startTimeoutMs)
       return CHECK_NOW
     }
     const result = health && this.#onCheckResult(nowMs, health)
     if (result !== undefined || nowMs < this.dueMs) return result
     if (this.#phase !== 'settling')
-      return { kind: 'verdict', failure: `the health check did not pass within ${startMs / 1000} s: ${this.#output}` }
+      return {
+        kind: 'trialEnded',
+        failure: `the health check did not pass within ${startTimeoutMs / 1000} s: ${this.#output}`,
+      }
     // After a reload by signal, the first check may have tested the old configuration, and may have been the only check.
-    this.#enter('confirming', nowMs + startMs)
+    this.#enter('confirming', nowMs + startTimeoutMs)
     return CHECK_NOW
   }
 
-  #onCheckResult(nowMs: number, { status, output, isGood }: HealthResult): LifecycleOutput | undefined {
+  #onCheckResult(nowMs: number, { status, output, isSuccess }: HealthResult): LifecycleOutput | undefined {
     this.#output = output
     if (status === 'critical')
-      return this.#phase === 'starting' ? undefined : { kind: 'verdict', failure: `the health check failed: ${output}` }
-    if (isGood && this.#phase === 'starting') this.#enter('settling', nowMs + this.settleMs)
-    return isGood && this.#phase === 'confirming' ? PASSED : undefined
+      return this.#phase === 'starting'
+        ? undefined
+        : { kind: 'trialEnded', failure: `the health check failed: ${output}` }
+    if (isSuccess && this.#phase === 'starting') this.#enter('settling', nowMs + this.settleMs)
+    return isSuccess && this.#phase === 'confirming' ? PASSED : undefined
   }
 
   #enter(phase: 'starting' | 'settling' | 'confirming', dueMs: number): void {

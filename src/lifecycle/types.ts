@@ -7,31 +7,31 @@ export interface LifecycleSettings {
   /** `always`: the program is listed only while its check passes. `for rollouts`: the check does not affect the listing. */
   readonly check: 'none' | 'for rollouts' | 'always'
   /** How long the check may take to pass after a change. */
-  readonly startMs: number
+  readonly startTimeoutMs: number
   /** How long unlisting may take. After that the store counts as unreachable. */
-  readonly unlistMs: number
+  readonly unlistTimeoutMs: number
   /** How long clients take to notice that an address is gone. */
   readonly lingerMs: number
   readonly stopSignal: NodeJS.Signals
   /** The time from the stop signal to SIGKILL. May be infinite. */
-  readonly killMs: number
+  readonly killTimeoutMs: number
   /** How long to wait at shutdown for a program that we lack permission to signal. */
-  readonly abandonMs: number
+  readonly abandonTimeoutMs: number
 }
 
 /** The result of one check. */
 export interface HealthResult {
-  /** The status after applying `--rise` and `--fall`. */
+  /** The status after applying `--rise` and `--fall`, the numbers of consecutive results that change it. */
   readonly status: 'passing' | 'warning' | 'critical'
   readonly output: string
   /** Whether this single check passed. */
-  readonly isGood: boolean
+  readonly isSuccess: boolean
 }
 
 /** The state of the program's current process. */
 export interface ProgramVitals {
   /** The time since the process started. */
-  readonly upMs: number
+  readonly uptimeMs: number
   /** Describes the exit, if the process has exited. */
   readonly exit?: string | undefined
   /** `pending`: the check has not passed yet, and the start timeout has not expired. */
@@ -43,13 +43,16 @@ export interface StopRequest {
   /** Overrides `stopSignal`. */
   readonly signal?: NodeJS.Signals | undefined
   /** The terminal or systemd has signalled the program too. */
-  readonly isDelivered?: boolean
+  readonly isAlreadySignalled?: boolean
 }
 
 export type LifecycleInput =
   /** A configuration is ready. Start the program with it, or restart it. */
   | { readonly kind: 'version' }
-  /** Start a trial of the newest version. With an infinite `settleMs`, the trial ends only if it fails. */
+  /**
+   * Start a trial of the newest configuration: the program must become healthy, and stay so for `settleMs`. With an infinite `settleMs`,
+   * the trial ends only if it fails.
+   */
   | { readonly kind: 'trial'; readonly settleMs: number }
   | { readonly kind: 'cancel trial' }
   | { readonly kind: 'checked'; readonly id: number; readonly health: HealthResult }
@@ -87,7 +90,7 @@ export type LifecycleOutput =
   | { readonly kind: 'check now' }
   | { readonly kind: 'stop checks' }
   /** The trial has ended. After a failure the program is left as it is, even if it has exited, until the next `version`. */
-  | { readonly kind: 'verdict'; readonly failure: string | undefined }
+  | { readonly kind: 'trialEnded'; readonly failure: string | undefined }
   | { readonly kind: 'end'; readonly status: number }
 
 export const NEVER = Number.POSITIVE_INFINITY

@@ -25,15 +25,15 @@ export class BootstrapListener {
   }
 
   async listen(...urls: readonly URL[]): Promise<void> {
-    for (const { url, alsoPlain } of listenersFor(urls)) await this.#listenAt(url, alsoPlain)
+    for (const { url, alsoAcceptsHttp } of listenersFor(urls)) await this.#listenAt(url, alsoAcceptsHttp)
   }
 
-  async #listenAt({ protocol, hostname, port }: URL, alsoPlain: boolean): Promise<void> {
+  async #listenAt({ protocol, hostname, port }: URL, alsoAcceptsHttp: boolean): Promise<void> {
     const options = { requestTimeout: REQUEST_MS_MAX }
     const isSecure = protocol === 'https:'
     assert(!isSecure || this.#tls !== undefined, 'https URLs are listened at only where TLS is configured')
     const server = isSecure
-      ? (this.#tls as PeerTls).createServer(options, this.#handler, alsoPlain)
+      ? (this.#tls as PeerTls).createServer(options, this.#handler, alsoAcceptsHttp)
       : createServer(options, this.#handler)
     server.maxConnections = CONNECTIONS_MAX
     const listening = once(server, 'listening')

@@ -3,6 +3,9 @@
  *
  * The response is a 503 with the status in a header, so proxies treat the member as not started yet. No request changes any state.
  * `replica/admission/bootstrap-config.ts` interprets the status.
+ *
+ * On the wire, `disk` is the id of the member's data directory, `pledge` its Paxos acceptor state and `charter` the bootstrap config that
+ * it has accepted.
  */
 
 import type { ServerResponse } from 'node:http'

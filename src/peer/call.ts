@@ -29,7 +29,7 @@ export function connectTo(url: string, tls: PeerTls | undefined): Client {
 }
 
 /** Sends one request. An abort destroys `client`, because undici ignores a request's signal while it connects. */
-export async function send(client: Client, { signal, ...request }: PeerRequest): Promise<PeerResponse> {
+export async function sendPeerRequest(client: Client, { signal, ...request }: PeerRequest): Promise<PeerResponse> {
   using _abort = addAbortListener(signal, () => void client.destroy(new Error('it did not answer in time')))
   const { statusCode, headers, body } = await client.request(request)
   return { status: statusCode, headers, text: await body.text() }
@@ -40,7 +40,7 @@ export async function callPeer(url: string, tls: PeerTls | undefined, request: P
   request.signal.throwIfAborted()
   const client = connectTo(url, tls)
   try {
-    return await send(client, request)
+    return await sendPeerRequest(client, request)
   } finally {
     await client.destroy()
   }

@@ -1,7 +1,10 @@
-/** Clients for the calls between members of one cluster: status reports, leadership transfer, vitals and data comparison. */
+/**
+ * Clients for the calls between members of one cluster: status reports, leadership transfer, vitals (free capacity and wall clock) and data
+ * comparison.
+ */
 import type { Client } from 'undici'
 import { type MemberId, memberId } from '../raft/types.ts'
-import { connectTo, type PeerRequest, send } from './call.ts'
+import { connectTo, type PeerRequest, sendPeerRequest } from './call.ts'
 import {
   COMPARISON_RESULT_PATH,
   type ComparisonResult,
@@ -13,7 +16,7 @@ import {
 import { PeerError } from './errors.ts'
 import { handshakeRequestHeaders, parseRejection } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
-import { HAND_OVER_PATH, type PeerReport, parseReport, REPORT_PATH } from './report.ts'
+import { LEADER_TRANSFER_PATH, type PeerReport, parseReport, REPORT_PATH } from './report.ts'
 import { type MemberVitals, parseVitals, vitalsPath } from './vitals.ts'
 
 const COMPARISON_RESULT_TIMEOUT_MS = 2000
@@ -37,24 +40,24 @@ export class PeerClient {
     this.#local = local
   }
 
-  report(sinceMs: number, timeoutMs: number): Promise<PeerReport | undefined> {
+  fetchReport(sinceMs: number, timeoutMs: number): Promise<PeerReport | undefined> {
     return this.#tryCall(timeoutMs, { method: 'GET', path: `${REPORT_PATH}?since=${sinceMs}` }, parseReport)
   }
 
   /** Requests a leadership transfer. Resolves with the new leader, or with null if no member could take over. */
-  handOver(timeoutMs: number): Promise<MemberId | null | undefined> {
-    return this.#tryCall(timeoutMs, { method: 'POST', path: HAND_OVER_PATH }, (text) => {
+  transferLeadership(timeoutMs: number): Promise<MemberId | null | undefined> {
+    return this.#tryCall(timeoutMs, { method: 'POST', path: LEADER_TRANSFER_PATH }, (text) => {
       const { leader } = JSON.parse(text) as { readonly leader?: unknown }
       return leader === null ? null : memberId(String(leader))
     })
   }
 
-  exchange(vitals: MemberVitals, timeoutMs: number): Promise<MemberVitals | undefined> {
+  exchangeVitals(vitals: MemberVitals, timeoutMs: number): Promise<MemberVitals | undefined> {
     return this.#tryCall(timeoutMs, { method: 'POST', path: vitalsPath(vitals) }, parseVitals)
   }
 
   /** Fetches the member's digest at a log index. Rejects if there is no valid response. */
-  digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
+  fetchDigest(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
     const path = `${DIGEST_PATH}?index=${index}`
     return this.#call({ method: 'GET', path, signal }, (text) => parseDigest(text, index))
   }
@@ -89,7 +92,7 @@ export class PeerClient {
     for (let tries = 1; ; tries += 1) {
       try {
         this.#client ??= connectTo(this.urls[this.#failures % this.urls.length] ?? '', tls)
-        const { status, text } = await send(this.#client, { ...request, headers })
+        const { status, text } = await sendPeerRequest(this.#client, { ...request, headers })
         if (status === 200) return parse(text)
         const { code, message } = parseRejection(status, text)
         throw new PeerError(code, message)
@@ -112,7 +115,7 @@ export class PeerClients {
   }
 
   /** @param remotes The current peer URLs of all other members. */
-  of(remotes: ReadonlyMap<MemberId, readonly string[]>): ReadonlyMap<MemberId, PeerClient> {
+  clientsFor(remotes: ReadonlyMap<MemberId, readonly string[]>): ReadonlyMap<MemberId, PeerClient> {
     for (const [id, client] of this.#clients) {
       if (remotes.get(id)?.join() === client.urls.join()) continue
       client.close()

@@ -2,8 +2,9 @@
  * Encodes Raft messages as frames, and decodes and validates received frames. `entry-section.ts` encodes the entries.
  *
  * A frame is `u32 length of the rest · u32 length of the envelope · envelope · sections`. The envelope is msgpack: an array of messages,
- * each an array `[kind, term, …]`. Append and propose messages end with the `origins, count, bytes` of their section, and the sections
- * follow in the same order. `from` and `to` are not sent. They come from the handshake, so that no member can impersonate another.
+ * each an array `[kind, term, …]`. A section holds the entries of one append or propose message. Those messages end with the `origins,
+ * count, bytes` of their section, and the sections follow in the same order. `from` and `to` are not sent. They come from the handshake, so
+ * that no member can impersonate another.
  */
 
 import assert from 'node:assert'
@@ -89,11 +90,11 @@ export class FrameEncoder {
         envelope.push(toWire(message))
       }
     }
-    const head = packr.pack(envelope, RESERVE_START_SPACE | PREFIX_BYTES)
-    bytes += head.length
-    head.writeUInt32LE(bytes - FRAME_PREFIX_BYTES, 0)
-    head.writeUInt32LE(head.length - PREFIX_BYTES, FRAME_PREFIX_BYTES)
-    parts[0] = head
+    const header = packr.pack(envelope, RESERVE_START_SPACE | PREFIX_BYTES)
+    bytes += header.length
+    header.writeUInt32LE(bytes - FRAME_PREFIX_BYTES, 0)
+    header.writeUInt32LE(header.length - PREFIX_BYTES, FRAME_PREFIX_BYTES)
+    parts[0] = header
     return { parts, bytes, appends }
   }
 
@@ -126,9 +127,9 @@ export class FrameEncoder {
 const EMPTY = Buffer.alloc(0)
 const NO_ENTRIES: EntrySection = { count: 0, origins: [], bytes: EMPTY }
 
-type PlainMessage = Exclude<Message, { kind: 'append' } | { kind: 'propose' }>
+type MessageWithoutEntries = Exclude<Message, { kind: 'append' } | { kind: 'propose' }>
 
-function toWire(message: PlainMessage): unknown[] {
+function toWire(message: MessageWithoutEntries): unknown[] {
   switch (message.kind) {
     case 'preVote':
       return [WireKind.preVote, message.term, message.lastIndex, message.lastTerm]

@@ -24,12 +24,18 @@ export interface DigestAtIndex {
   readonly index: number
   /** SHA-256, hex. */
   readonly digest: string
-  /** Intermediate checksums, for locating where two trees diverge (`store/checksums/checksum-samples.ts`). */
+  /**
+   * Intermediate checksums (`sums`), one for every `spacing` nodes, for locating where two trees diverge
+   * (`store/checksums/checksum-samples.ts`).
+   */
   readonly spacing: number
   readonly sums: readonly number[]
 }
 
-/** Why there is no digest: the member had already `passed` the index, or is `behind` and did not reach it in time. */
+/**
+ * Why there is no digest: the member had already `passed` the index, or is `behind` and did not reach it in time. It is sent in the field
+ * `missed`.
+ */
 export type DigestUnavailable = 'passed' | 'behind'
 
 /** The result of comparing the members' digests. */
@@ -40,23 +46,23 @@ export interface ComparisonResult {
 }
 
 /** The member's operations that these routes call. */
-export interface ComparisonPort {
+export interface ComparisonHandlers {
   /** Rejects when `signal` is aborted. */
   digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable>
   onComparisonResult(result: ComparisonResult): void
 }
 
-export function serveComparisons(routes: FastifyInstance, port: ComparisonPort): void {
+export function serveComparisons(routes: FastifyInstance, handlers: ComparisonHandlers): void {
   routes.addContentTypeParser('application/json', { parseAs: 'string' }, (_, body, done) => done(null, body))
   routes.get(DIGEST_PATH, async (request, reply) => {
     const index = Number((request.query as Record<string, unknown>).index)
     const disconnected = new AbortController()
     reply.raw.once('close', () => disconnected.abort())
-    const digest = await port.digestAt(parseWith(COUNT, index), disconnected.signal)
+    const digest = await handlers.digestAt(parseWith(COUNT, index), disconnected.signal)
     return JSON.stringify(typeof digest === 'string' ? { missed: digest } : digest)
   })
   routes.post(COMPARISON_RESULT_PATH, { bodyLimit: RESULT_BYTES_MAX }, async (request) => {
-    port.onComparisonResult(parseWith(COMPARISON_RESULT, JSON.parse(String(request.body))))
+    handlers.onComparisonResult(parseWith(COMPARISON_RESULT, JSON.parse(String(request.body))))
     return '{}'
   })
 }

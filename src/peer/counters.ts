@@ -32,7 +32,7 @@ export class PeerCounters {
   /**
    * Returns the counters of `id`, creating them if needed. Call it only for connected or listed peers, because nothing else bounds the map.
    */
-  of(id: MemberId): TrafficCounters {
+  forPeer(id: MemberId): TrafficCounters {
     let found = this.#byId.get(id)
     if (found === undefined) {
       found = zeroCounters()
@@ -42,14 +42,14 @@ export class PeerCounters {
   }
 
   /** Deletes the counters of one peer. */
-  forget(id: MemberId): void {
+  removePeer(id: MemberId): void {
     this.#byId.delete(id)
     this.roundTrips.remove(id)
   }
 
   /** Deletes the counters of peers that are no longer members. */
   keepOnly(ids: { has(id: MemberId): boolean }): void {
-    for (const id of this.#byId.keys()) if (!ids.has(id)) this.forget(id)
+    for (const id of this.#byId.keys()) if (!ids.has(id)) this.removePeer(id)
   }
 }
 

@@ -90,7 +90,7 @@ export function dial(options: DialOptions, done: (result: DialResult) => void): 
     )
   }
   dnsCache
-    .prepare(url, timeoutMs)
+    .preResolve(url, timeoutMs)
     .then(connect)
     .catch((error: Error) => finish({ error: connectError(url, error, tls) }))
   return () => finish(undefined)
@@ -123,7 +123,7 @@ export function openClient(
 
 /** Classifies a socket error. If the host has several addresses, it counts as refused only if all of them refused. */
 export function connectError(url: string, error: Error, tls: PeerTls | undefined): PeerError {
-  const reason = tls?.explain(error)
+  const reason = tls?.describeTlsError(error)
   if (reason !== undefined) {
     return new PeerError('MUSTER_PEER_TLS', `the TLS handshake with ${url} failed: ${reason}`, error)
   }

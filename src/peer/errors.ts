@@ -15,7 +15,7 @@ export type PeerErrorCode =
   | 'MUSTER_PEER_PROTOCOL'
   /** The two members belong to different clusters (409). */
   | 'MUSTER_PEER_CLUSTER'
-  /** The two members have the same cluster id, but hold data of different cluster incarnations (409). */
+  /** The two members have the same cluster id, but hold data of different cluster incarnations, that is, of separate bootstraps (409). */
   | 'MUSTER_PEER_FOUNDING'
   /** One member has the other's member id bound to a different data directory (409). */
   | 'MUSTER_PEER_DISK'
@@ -23,7 +23,7 @@ export type PeerErrorCode =
   | 'MUSTER_PEER_WRONG_MEMBER'
   /** A setting that must agree in the whole cluster differs (409). */
   | 'MUSTER_PEER_SETTINGS'
-  /** The sender is no member of this cluster, as far as we know (403). */
+  /** The sender is not in this member's list of members (403). */
   | 'MUSTER_PEER_UNKNOWN'
   /** The sender was removed from this cluster, and may stop (410). */
   | 'MUSTER_PEER_REMOVED'

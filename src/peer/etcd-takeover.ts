@@ -25,7 +25,7 @@ export const APPLIED_HEADER = 'muster-applied-index'
 const BALLOT_HEADER = 'muster-ballot'
 const CHOICE_HEADER = 'muster-founder'
 
-/** The value that the members agree on: the member whose data the new cluster starts from, and the last index of its log. */
+/** The value that the members agree on: the member whose data the new cluster starts from (`founder`), and the last index of its log. */
 export interface TakeoverChoice {
   readonly founder: MemberId
   readonly index: number
@@ -55,13 +55,13 @@ export interface TakeoverRequest {
 }
 
 /** A member that has finished the takeover and runs as a muster member. */
-export interface RunningMember {
+export interface TakeoverFinishedPeer {
   readonly listing: ClusterListing
   readonly appliedIndex: number
 }
 
 /** The local member, as the takeover listener uses it. */
-export interface WaitingMember {
+export interface TakeoverParticipant {
   /** The members of the etcd cluster. */
   readonly members: readonly PeerListedMember[]
   status(): TakeoverStatus
@@ -70,12 +70,12 @@ export interface WaitingMember {
 }
 
 /** Creates the peer listener of a member that waits for the others. */
-export function createTakeoverListener(member: WaitingMember, tls: PeerTls | undefined): BootstrapListener {
+export function createTakeoverListener(member: TakeoverParticipant, tls: PeerTls | undefined): BootstrapListener {
   return new BootstrapListener((request, response) => void respond(member, request, response), tls)
 }
 
 async function respond(
-  member: WaitingMember,
+  member: TakeoverParticipant,
   { url, method, headers }: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -101,7 +101,7 @@ export async function callTakeoverPeer(
   request: TakeoverRequest | undefined,
   tls: PeerTls | undefined,
   timeoutMs: number,
-): Promise<TakeoverStatus | RunningMember> {
+): Promise<TakeoverStatus | TakeoverFinishedPeer> {
   const { status, headers, text } = await callPeer(url, tls, {
     path: TAKEOVER_PATH,
     method: request === undefined ? 'GET' : 'POST',

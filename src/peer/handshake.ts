@@ -2,7 +2,8 @@
  * The handshake that precedes every stream between two members: its headers, protocol versions, validation and rejections.
  *
  * Protocol versions match the cluster's feature levels (`store/commands/feature-level.ts`), and all use the frames of `codec.ts`. A member
- * offers no version below its cluster's feature level.
+ * offers no version below its cluster's feature level. The handshake also carries the binding table, which binds each member id to one data
+ * directory.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import * as v from 'valibot'
@@ -76,12 +77,12 @@ export interface HandshakeMembership {
 
 /** The request headers with which `identity` connects to `to`. */
 export function handshakeRequestHeaders(identity: PeerIdentity, to: MemberId): Record<string, string> {
-  const { peerUrls = [], movedTo = [], roster: bindings } = identity
-  const urls = [...peerUrls, ...movedTo].join(',')
+  const { peerUrls = [], newPeerUrls = [], bindings } = identity
+  const urls = [...peerUrls, ...newPeerUrls].join(',')
   return {
     ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
     [BINDINGS_HEADER]: JSON.stringify(bindings),
-    [HEADER.protocol]: `${oldestProtocol(identity)}-${identity.levels.supported}`,
+    [HEADER.protocol]: `${oldestProtocol(identity)}-${identity.featureLevels.supported}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
     [HEADER.to]: to,
@@ -96,7 +97,7 @@ export function handshakeResponseHeaders(identity: PeerIdentity, handshake: Acce
     [HEADER.protocol]: `${handshake.protocol}-${handshake.protocol}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
-    [LEVEL_HEADER]: String(identity.levels.agreed),
+    [LEVEL_HEADER]: String(identity.featureLevels.agreed),
   }
 }
 
@@ -123,7 +124,7 @@ export function checkHandshakeRequest(
   if (protocol > 0 && protocol < PROTOCOL_OLDEST)
     return { status: 409, code: 'MUSTER_PEER_PROTOCOL', message: RELEASE_TOO_OLD }
   if (protocol < oldestProtocol(identity)) {
-    const ours = `${oldestProtocol(identity)}-${identity.levels.supported}`
+    const ours = `${oldestProtocol(identity)}-${identity.featureLevels.supported}`
     const { message, ...rejection } = settingMismatch(
       409,
       'MUSTER_PEER_PROTOCOL',
@@ -146,7 +147,8 @@ export function checkHandshakeRequest(
   }
   const bindings = tryParseJson(BINDING_TABLE, text(BINDINGS_HEADER))
   if (bindings === undefined) return invalidHeader(BINDINGS_HEADER, text(BINDINGS_HEADER))
-  // Checked before the member list, because a member of another cluster incarnation must not be notified that it was removed.
+  // Checked before the member list, because a member of another cluster incarnation (a separate bootstrap) must not be notified that it was
+  // removed.
   const mismatch = membership.checkBindings?.(from, bindings)
   if (mismatch !== undefined) return mismatch
   if (membership.isRemoved(from)) {
@@ -241,18 +243,18 @@ export function parseRejection(status: number, body: string): PeerRejection {
   }
 }
 
-function oldestProtocol({ levels }: PeerIdentity): number {
-  return Math.max(levels.inUse, PROTOCOL_OLDEST)
+function oldestProtocol({ featureLevels }: PeerIdentity): number {
+  return Math.max(featureLevels.inUse, PROTOCOL_OLDEST)
 }
 
 /**
  * Returns the newest version in the header's range that is not newer than ours, 0 if all are newer, or undefined if the header is
  * malformed.
  */
-function commonProtocol(header: IncomingHttpHeaders[string], { levels }: PeerIdentity): number | undefined {
+function commonProtocol(header: IncomingHttpHeaders[string], { featureLevels }: PeerIdentity): number | undefined {
   const [, oldest, newest] = /^([1-9]\d{0,5})-(\d{1,6})$/.exec(String(header))?.map(Number) ?? []
   if (oldest === undefined || newest === undefined || oldest > newest) return undefined
-  return oldest > levels.supported ? 0 : Math.min(newest, levels.supported)
+  return oldest > featureLevels.supported ? 0 : Math.min(newest, featureLevels.supported)
 }
 
 /** Parses comma-separated URLs. Returns undefined if they are invalid. */
@@ -273,8 +275,8 @@ function settingMismatch(
   status: number,
   code: PeerErrorCode,
   field: string,
-  have: string,
-  sent: string | undefined,
+  ours: string,
+  theirs: string | undefined,
 ): PeerRejection {
-  return { status, code, message: `${field} differs: it is ${have} here and ${String(sent).slice(0, 80)} there` }
+  return { status, code, message: `${field} differs: it is ${ours} here and ${String(theirs).slice(0, 80)} there` }
 }

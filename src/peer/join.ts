@@ -1,5 +1,6 @@
 /**
- * Client and route for join requests, with which a data directory requests a member id from a running member.
+ * Client and route for join requests, with which a joining member requests that a member id be bound to its data directory. On the wire,
+ * `disk` is the id of that directory, and `founding` the random id of the cluster incarnation (one bootstrap of the cluster).
  *
  * The request is in a header, which a web page cannot send without a CORS preflight. `replica/admission/decide.ts` decides when to send
  * one, and `replica/admission/join-handler.ts` whether to grant it.
@@ -43,7 +44,7 @@ export function serveJoinRequests(
       return { status: 409, code: 'MUSTER_PEER_CLUSTER', message }
     }
     const result = await admit(joinRequest)
-    if (result.kind === 'notNow') return { status: 503, code: 'MUSTER_PEER_REJOIN_REFUSED', message: result.reason }
+    if (result.kind === 'retryLater') return { status: 503, code: 'MUSTER_PEER_REJOIN_REFUSED', message: result.reason }
     if (result.kind === 'done') return undefined
     return {
       status: 410,
@@ -69,5 +70,7 @@ export async function sendJoinRequest(
   const { status, text } = await callPeer(url, tls, { method: 'POST', path: JOIN_PATH, headers, signal })
   if (status === 200) return { kind: 'done' }
   const { code, message } = parseRejection(status, text)
-  return code === 'MUSTER_PEER_REMOVED' ? { kind: 'removed' } : { kind: 'notNow', reason: `${url} refused: ${message}` }
+  return code === 'MUSTER_PEER_REMOVED'
+    ? { kind: 'removed' }
+    : { kind: 'retryLater', reason: `${url} refused: ${message}` }
 }

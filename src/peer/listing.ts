@@ -6,7 +6,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import * as v from 'valibot'
-import { dnsCache, LookupPending } from '../platform/dns-cache.ts'
+import { dnsCache, LookupPendingError } from '../platform/dns-cache.ts'
 import { parseWith, tryParseJson } from '../platform/schema.ts'
 import type { ClusterListing, PeerProbeResult } from '../replica/admission/types.ts'
 import { BOOTSTRAP_STATUS_HEADER, parseBootstrapStatus } from './bootstrap-status.ts'
@@ -23,7 +23,9 @@ const URLS = v.nullish(v.array(v.string()), [])
 const MEMBERS = v.array(v.object({ id: MEMBER_ID, name: v.nullish(v.string(), ''), peerURLs: URLS, clientURLs: URLS }))
 
 /**
- * Fetches `/members` from `url`. Finishes within `timeoutMs` after the host name is resolved, or when `cancelSignal` aborts. Never rejects.
+ * Fetches `/members` from `url`. The result has the member list (`listing`), the status of a member that waits to bootstrap (`applicant`),
+ * or the reason for a failure (`silence`). Finishes within `timeoutMs` after the host name is resolved, or when `cancelSignal` aborts.
+ * Never rejects.
  */
 export async function probePeer(
   url: string,
@@ -32,7 +34,7 @@ export async function probePeer(
   cancelSignal?: AbortSignal,
 ): Promise<PeerProbeResult> {
   try {
-    await dnsCache.prepare(url, timeoutMs)
+    await dnsCache.preResolve(url, timeoutMs)
     const signal = AbortSignal.any([
       AbortSignal.timeout(timeoutMs),
       ...(cancelSignal === undefined ? [] : [cancelSignal]),
@@ -43,8 +45,8 @@ export async function probePeer(
       return { url, applicant: parseBootstrapStatus(String(headers[BOOTSTRAP_STATUS_HEADER])) }
     return { url, silence: `${url} answered with status ${status}, and no list of members` }
   } catch (error) {
-    const silence = (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message
-    return { url, silence, ...(error instanceof LookupPending && { isUnasked: true }) }
+    const failureReason = (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message
+    return { url, silence: failureReason, ...(error instanceof LookupPendingError && { isUnasked: true }) }
   }
 }
 
@@ -58,9 +60,10 @@ export async function fetchListing(url: string, tls: PeerTls | undefined, timeou
 /** Parses a response from `url` that holds a member list. Throws if it is invalid. */
 export function readListing(url: string, headers: IncomingHttpHeaders, text: string): ClusterListing {
   const clusterId = headers[CLUSTER_HEADER]
-  const roster = tryParseJson(BINDING_TABLE, headers[BINDINGS_HEADER])
-  if (roster === undefined && BINDINGS_HEADER in headers) throw new TypeError(`cannot use header "${BINDINGS_HEADER}"`)
-  if (typeof clusterId === 'string') return { clusterId, members: parseMembers(text), ...(roster && { roster }) }
+  const bindings = tryParseJson(BINDING_TABLE, headers[BINDINGS_HEADER])
+  if (bindings === undefined && BINDINGS_HEADER in headers)
+    throw new TypeError(`cannot use header "${BINDINGS_HEADER}"`)
+  if (typeof clusterId === 'string') return { clusterId, members: parseMembers(text), ...(bindings && { bindings }) }
   throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} answered without saying which cluster it belongs to`)
 }
 

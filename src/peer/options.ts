@@ -25,21 +25,21 @@ export interface PeerIdentity {
    */
   readonly peerUrls?: readonly string[]
   /** Our current URLs, if they differ from those in the member list. Read for each handshake. */
-  readonly movedTo?: readonly string[]
-  /** The binding table. Read for each handshake. */
-  readonly roster: BindingTableData
+  readonly newPeerUrls?: readonly string[]
+  /** The binding table, which binds each member id to one data directory. Read for each handshake. */
+  readonly bindings: BindingTableData
   /**
    * The cluster's feature level (`store/commands/feature-level.ts`), the highest that we agree to, and the highest that this release
    * supports. Read for each handshake.
    */
-  readonly levels: { readonly inUse: number; readonly agreed: number; readonly supported: number }
+  readonly featureLevels: { readonly inUse: number; readonly agreed: number; readonly supported: number }
 }
 
 /** All limits of the peer layer. */
 export interface PeerLimits {
   /** Largest frame in either direction, in bytes. A longer outgoing frame is dropped, and a longer incoming frame closes the stream. */
   readonly frameBytesMax: number
-  /** Bytes that may be queued on one peer's socket. Further messages are dropped, and `unreachable` is reported. */
+  /** Bytes that may be queued on one peer's socket. Further messages are dropped, and `onUnreachable` is called. */
   readonly sendQueueBytesMax: number
   /** The interval at which each end of a stream sends a keep-alive. */
   readonly keepAliveMs: number
@@ -59,9 +59,9 @@ export interface PeerLimits {
   /** Connections to one peer URL. Further ones are closed at once. */
   readonly connectionsMax: number
   /** Time for a client to send its request headers. */
-  readonly requestHeadMs: number
+  readonly headersTimeoutMs: number
   /** How long closing waits for queued bytes to be sent before it destroys the sockets. */
-  readonly closeMs: number
+  readonly closeTimeoutMs: number
 }
 
 export const PEER_LIMITS: PeerLimits = {
@@ -76,18 +76,18 @@ export const PEER_LIMITS: PeerLimits = {
   snapshotIdleMs: 30_000,
   unknownPeersMax: 16,
   connectionsMax: 256,
-  requestHeadMs: 5_000,
-  closeMs: 500,
+  headersTimeoutMs: 5_000,
+  closeTimeoutMs: 500,
 }
 
 /** TLS between members, implemented in `server/tls/`. Without it, https URLs are dialled with the library's defaults. */
 export interface PeerTls {
   /** Returns our certificates and the verification settings. Called for each connection, because they can change. */
   connectOptions(): Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized' | 'checkServerIdentity'>
-  /** Why a connection failed, when the reason is TLS. */
-  explain(error: Error): string | undefined
-  /** Creates the server for an https URL, with the same arguments as `node:http`. @param alsoPlain An http URL shares the address. */
-  createServer(options: ServerOptions, listener: RequestListener, alsoPlain?: boolean): Server
+  /** Describes why a connection failed. Returns undefined if TLS is not the reason. */
+  describeTlsError(error: Error): string | undefined
+  /** Creates the server for an https URL, with the same arguments as `node:http`. @param alsoAcceptsHttp An http URL shares the address. */
+  createServer(options: ServerOptions, listener: RequestListener, alsoAcceptsHttp?: boolean): Server
 }
 
 /** Options shared by the transport and the server. */
@@ -104,8 +104,8 @@ export interface PeerOptions {
 
 /** A snapshot to send. It holds the current state, which may be newer than the one that the Raft core offered. */
 export interface OutgoingSnapshot {
-  /** The message with the metadata of what the chunks hold. */
-  readonly offer: InstallSnapshot
+  /** The message with the metadata of the state that the chunks hold. */
+  readonly message: InstallSnapshot
   /**
    * The encoded rows. The consumer requests at least one chunk, and calls `return()` if it stops early. Both that and reaching the end
    * release the underlying state.
@@ -131,9 +131,9 @@ export interface SnapshotSink {
 export interface PeerTransportOptions extends PeerOptions {
   readonly snapshotSource: SnapshotSource
   /** Called when `by` rejects us because we were removed from the cluster. May be called repeatedly, for several members. */
-  removed(by: MemberId): void
-  /** A stream to `id` was opened at `url`. */
-  reached?(id: MemberId, url: string): void
+  onRemoved(by: MemberId): void
+  /** Called when a stream to `id` was opened at `url`. */
+  onPeerReached?(id: MemberId, url: string): void
 }
 
 /** A member as the peer listener shows it at `/members`. */

@@ -48,17 +48,17 @@ export class RemotePeer {
   #isRoundRefused = false
   /** Rounds that have failed since the last stable stream. */
   #failedRounds = 0
-  /** The reason for the backoff: true after failed attempts, false after a stream that broke too soon. */
-  #couldNotDial = false
-  /** A stream was open since `gone` was last reported, so its end may mean that the peer's process has exited. */
-  #mayBeGone = false
+  /** True for a backoff after failed attempts, which `dialNow` may skip. False after a stream that broke too soon. */
+  #isBackoffSkippable = false
+  /** A stream was open since `onPeerGone` was last called, so its end may mean that the peer's process has exited. */
+  #mayHaveExited = false
   #cancelDial: (() => void) | undefined
   #timer: NodeJS.Timeout | undefined
   #isClosing = false
   #onClosed: (() => void) | undefined
   #isReportScheduled = false
   /** Proposals that were dropped, and not reported yet. */
-  #unsent: Propose[] = []
+  #unsentProposals: Propose[] = []
   #lastFailure: { readonly code: PeerErrorCode; readonly message: string } | undefined
 
   constructor(
@@ -72,7 +72,7 @@ export class RemotePeer {
     this.#urls = urls
     this.#options = options
     this.#log = log
-    this.#traffic = counters.of(id)
+    this.#traffic = counters.forPeer(id)
     this.#total = counters.total
     this.#roundTrips = counters.roundTrips
     this.#startRound()
@@ -89,7 +89,7 @@ export class RemotePeer {
   }
 
   /** Adds a message to the batch that `flush` sends. Returns true if it is the first. */
-  add(message: Message): boolean {
+  addToBatch(message: Message): boolean {
     return this.#batch.push(message) === 1
   }
 
@@ -110,7 +110,7 @@ export class RemotePeer {
     // Snapshots are sent to the URL of the open stream.
     this.#urlIndex = this.#stream === undefined ? 0 : Math.max(0, urls.indexOf(this.url))
     this.#urls = urls
-    this.#couldNotDial = true
+    this.#isBackoffSkippable = true
     this.dialNow()
   }
 
@@ -119,7 +119,7 @@ export class RemotePeer {
    * still applies. Otherwise two incompatible members would redial each other without pause.
    */
   dialNow(): void {
-    if (this.#timer === undefined || !this.#couldNotDial) return
+    if (this.#timer === undefined || !this.#isBackoffSkippable) return
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#startRound()
@@ -187,7 +187,7 @@ export class RemotePeer {
 
   /** Counts messages that were never written to the socket, and keeps the proposals among them for the report. */
   #drop(messages: readonly Message[]): void {
-    for (const message of messages) if (message.kind === 'propose') this.#unsent.push(message)
+    for (const message of messages) if (message.kind === 'propose') this.#unsentProposals.push(message)
     this.#countDropped(messages.length)
   }
 
@@ -202,10 +202,10 @@ export class RemotePeer {
     if (this.#isReportScheduled) return
     this.#isReportScheduled = true
     queueMicrotask(() => {
-      const unsent = this.#unsent
+      const unsent = this.#unsentProposals
       this.#isReportScheduled = false
-      this.#unsent = []
-      if (!this.#isClosing) this.#options.events.unreachable(this.id, unsent)
+      this.#unsentProposals = []
+      if (!this.#isClosing) this.#options.events.onUnreachable(this.id, unsent)
     })
   }
 
@@ -230,18 +230,18 @@ export class RemotePeer {
     this.#urlIndex = Math.max(0, this.#urls.indexOf(url))
     const { clock, limits, log } = this.#options
     const stream = new Stream(socket, 'dialler', limits, clock, {
-      frame: () => {},
-      roundTrip: (ms) => this.#roundTrips.observe({ To: this.id }, ms / 1000),
-      closed: (cause) => this.#onStreamClosed(cause),
+      onFrame: () => {},
+      onRoundTrip: (ms) => this.#roundTrips.observe({ To: this.id }, ms / 1000),
+      onClosed: (cause) => this.#onStreamClosed(cause),
     })
     this.#stream = stream
     this.#connectedSinceMs = clock.monotonicMs()
     this.#agreedLevel = agreedLevel
-    this.#mayBeGone = true
+    this.#mayHaveExited = true
     this.#lastFailure = undefined
     log.info({ remote: this.id, url }, 'connected to another member')
-    this.#options.reached?.(this.id, url)
-    this.#options.events.connected()
+    this.#options.onPeerReached?.(this.id, url)
+    this.#options.events.onConnected()
   }
 
   #onStreamClosed(cause: Error): void {
@@ -257,7 +257,7 @@ export class RemotePeer {
       this.#failedRounds = 0
       this.#startRound()
     } else {
-      this.#couldNotDial = false
+      this.#isBackoffSkippable = false
       this.#scheduleRound()
     }
   }
@@ -265,7 +265,7 @@ export class RemotePeer {
   #onDialFailed(error: PeerError): void {
     this.#recordFailure(error, 'cannot connect to another member')
     if (error.code !== 'MUSTER_PEER_REFUSED') this.#isRoundRefused = false
-    if (error.code === 'MUSTER_PEER_REMOVED') this.#options.removed(this.id)
+    if (error.code === 'MUSTER_PEER_REMOVED') this.#options.onRemoved(this.id)
     if (this.#isClosing) return
     this.#urlIndex = (this.#urlIndex + 1) % this.#urls.length
     this.#triesLeft--
@@ -273,11 +273,11 @@ export class RemotePeer {
       this.#dial()
       return
     }
-    if (this.#isRoundRefused && this.#mayBeGone) {
-      this.#mayBeGone = false
-      this.#options.events.gone(this.id)
+    if (this.#isRoundRefused && this.#mayHaveExited) {
+      this.#mayHaveExited = false
+      this.#options.events.onPeerGone(this.id)
     }
-    this.#couldNotDial = true
+    this.#isBackoffSkippable = true
     this.#scheduleRound()
   }
 

@@ -3,8 +3,8 @@
  * `server/metrics/recent-stats.ts`.
  *
  * `GET …/report?since=MS` returns a member's status, with its metrics after that time. `POST …/hand-over` makes a leader transfer
- * leadership. A member advertises these routes in a response header, because a member without them would log each such request as a stray
- * one.
+ * leadership. A member advertises these routes in a response header, because a member without them would log a warning for each such
+ * request.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -14,7 +14,7 @@ import type { MemberId } from '../raft/types.ts'
 import { MEMBER_ID } from './schemas.ts'
 
 export const REPORT_PATH = '/muster/v1/peer/report'
-export const HAND_OVER_PATH = '/muster/v1/peer/hand-over'
+export const LEADER_TRANSFER_PATH = '/muster/v1/peer/hand-over'
 
 /** Samples of each metric in one response: an hour's worth, with some margin. */
 const SAMPLES_MAX = 1024
@@ -90,26 +90,28 @@ const REPORT = v.object({
   isPeerPortOpen: v.exactOptional(v.boolean()),
   /** On a leader: how much of the log each other member has. */
   followers: listOf(v.object({ id: MEMBER_ID, matchIndex: v.number() }), ITEMS_MAX),
-  /** The latest sample of each metric. */
+  /** `now` has the latest sample of each metric, and `figures` the time series. */
   now: v.object(mapMetrics(() => v.nullish(v.number(), null))),
   figures: METRIC_SERIES,
 })
 export type PeerReport = Readonly<v.InferOutput<typeof REPORT>>
 
 /** The member's operations that these routes call. */
-export interface ReportPort {
+export interface ReportHandlers {
   /** @param sinceMs Only metrics after this wall time are included. */
   report(sinceMs: number): Promise<PeerReport>
   /** Transfers leadership. Resolves with the new leader's id, or with undefined if there is no candidate or this member is not the leader. */
-  handOver(): Promise<MemberId | undefined>
+  transferLeadership(): Promise<MemberId | undefined>
 }
 
-export function serveReports(routes: FastifyInstance, port: ReportPort): void {
+export function serveReports(routes: FastifyInstance, handlers: ReportHandlers): void {
   routes.get(REPORT_PATH, async (request) => {
     const since = Number((request.query as Record<string, unknown>).since)
-    return JSON.stringify(await port.report(Number.isFinite(since) ? since : Number.POSITIVE_INFINITY))
+    return JSON.stringify(await handlers.report(Number.isFinite(since) ? since : Number.POSITIVE_INFINITY))
   })
-  routes.post(HAND_OVER_PATH, async () => JSON.stringify({ leader: (await port.handOver()) ?? null }))
+  routes.post(LEADER_TRANSFER_PATH, async () =>
+    JSON.stringify({ leader: (await handlers.transferLeadership()) ?? null }),
+  )
 }
 
 /** Throws if the text is not a valid report. */

@@ -3,10 +3,13 @@ import * as v from 'valibot'
 import { COUNT } from '../platform/schema.ts'
 import { memberId } from '../raft/types.ts'
 
-/** Carries the binding table as JSON, in handshakes and member lists. */
+/**
+ * Carries the binding table as JSON, in handshakes and member lists. The table binds each member id to one data directory, and
+ * `replica/membership/binding-table.ts` describes its fields.
+ */
 export const BINDINGS_HEADER = 'muster-roster'
 
-/** The id of a cluster, a data directory or a cluster incarnation. */
+/** The id of a cluster, a data directory or a cluster incarnation (one bootstrap of a cluster). */
 export const ID = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,32}$/))
 export const MEMBER_ID = v.pipe(v.string(), v.regex(/^[1-9a-f][0-9a-f]{0,15}$/), v.transform(memberId))
 

@@ -11,7 +11,7 @@ import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import type { MemberId } from '../raft/types.ts'
 import type { JoinRequest, JoinResponse } from '../replica/admission/types.ts'
 import { decodeFrame } from './codec.ts'
-import type { ComparisonPort } from './comparison.ts'
+import type { ComparisonHandlers } from './comparison.ts'
 import { serveComparisons } from './comparison.ts'
 import { PeerError } from './errors.ts'
 import { APPLIED_HEADER, TAKEOVER_PATH } from './etcd-takeover.ts'
@@ -31,21 +31,21 @@ import {
 import { serveJoinRequests } from './join.ts'
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
 import type { PeerListedMember, PeerOptions, SnapshotSink } from './options.ts'
-import { type ReportPort, serveReports } from './report.ts'
+import { type ReportHandlers, serveReports } from './report.ts'
 import { BINDINGS_HEADER } from './schemas.ts'
 import { listenersFor } from './shared-port.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
 import { ThrottledLog } from './throttled-log.ts'
 import type { PeerTransport } from './transport.ts'
-import { serveVitals, type VitalsPort } from './vitals.ts'
+import { serveVitals, type VitalsHandlers } from './vitals.ts'
 
 export interface PeerServerOptions extends PeerOptions, HandshakeMembership {
   /** Holds the traffic counters, and dials back members that dialled us. */
   readonly transport: PeerTransport
   readonly snapshotSink: SnapshotSink
   /** Without it, this member does not take part in data comparisons. */
-  readonly comparisons?: ComparisonPort
+  readonly comparisons?: ComparisonHandlers
   members(): readonly PeerListedMember[]
   /** How far this member has applied the log. */
   appliedIndex(): number
@@ -72,13 +72,16 @@ const NOT_A_MEMBER: PeerRejection = {
   message: 'this is for members only, and the caller is not known here yet',
 }
 
-/** A member that runs 1.3.0 requests reports, vitals and digests only from peers whose `/version` response has these headers. */
+/**
+ * A member that runs 1.3.0 requests reports, vitals (free capacity and wall clock) and digests only from peers whose `/version` response
+ * has these headers.
+ */
 const CAPABILITIES = { 'muster-report': '1', 'muster-comparison': '1' }
 
-export interface PeerServerParts extends PeerServerOptions {
+export interface FullPeerServerOptions extends PeerServerOptions {
   /** Without it, this member serves no status reports. */
-  readonly reports?: ReportPort
-  readonly vitals?: VitalsPort
+  readonly reports?: ReportHandlers
+  readonly vitals?: VitalsHandlers
 }
 
 interface PeerListener {
@@ -88,7 +91,7 @@ interface PeerListener {
 }
 
 export class PeerServer {
-  readonly #options: PeerServerParts
+  readonly #options: FullPeerServerOptions
   readonly #log: ThrottledLog
   readonly #snapshots: SnapshotReceiver
   readonly #listeners: PeerListener[] = []
@@ -96,7 +99,7 @@ export class PeerServer {
   readonly #streams = new Map<MemberId, Stream>()
   #isClosed = false
 
-  constructor(options: PeerServerParts) {
+  constructor(options: FullPeerServerOptions) {
     this.#options = options
     this.#log = new ThrottledLog(options.log, options.clock)
     const { identity, limits, snapshotSink, transport } = options
@@ -111,9 +114,9 @@ export class PeerServer {
   async listen(urls: readonly URL[]): Promise<void> {
     const listeners: PeerListener[] = []
     try {
-      for (const { url, alsoPlain } of listenersFor(urls)) {
+      for (const { url, alsoAcceptsHttp } of listenersFor(urls)) {
         const { hostname, port, protocol } = url
-        const app = this.#createApp(protocol === 'https:', alsoPlain)
+        const app = this.#createApp(protocol === 'https:', alsoAcceptsHttp)
         listeners.push({ app, protocol })
         await app.listen({
           host: hostname.replace(/^\[|\]$/g, ''),
@@ -136,28 +139,28 @@ export class PeerServer {
   }
 
   /** The members that have an open stream to us. */
-  connected(): readonly MemberId[] {
+  connectedMembers(): readonly MemberId[] {
     return [...this.#streams.keys()]
   }
 
-  /** Closes every connection, and waits at most `closeMs` for the sink to release incoming snapshots. */
+  /** Closes every connection, and waits at most `closeTimeoutMs` for the sink to release incoming snapshots. */
   async close(): Promise<void> {
     this.#isClosed = true
     for (const stream of this.#streams.values()) stream.close(new PeerError('MUSTER_PEER_CLOSED', 'we are closing'))
     await Promise.all(this.#listeners.map(({ app }) => app.close()))
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, this.#options.limits.closeMs)
+      timer = setTimeout(resolve, this.#options.limits.closeTimeoutMs)
     })
-    await Promise.race([this.#snapshots.settled(), timeout])
+    await Promise.race([this.#snapshots.waitForTransfers(), timeout])
     clearTimeout(timer)
   }
 
-  #createApp(isSecure: boolean, alsoPlain: boolean): FastifyInstance {
+  #createApp(isSecure: boolean, alsoAcceptsHttp: boolean): FastifyInstance {
     const { limits, tls, identity } = this.#options
     const http = {
-      headersTimeout: limits.requestHeadMs,
-      connectionsCheckingInterval: limits.requestHeadMs,
+      headersTimeout: limits.headersTimeoutMs,
+      connectionsCheckingInterval: limits.headersTimeoutMs,
       // A snapshot may take long. `snapshotIdleMs` limits it instead.
       requestTimeout: 0,
     }
@@ -165,7 +168,7 @@ export class PeerServer {
       serverFactory: (handler) => {
         if (!isSecure) return createServer(http, handler)
         assert(tls !== undefined, 'https URLs are listened at only where TLS is configured')
-        return tls.createServer(http, handler, alsoPlain)
+        return tls.createServer(http, handler, alsoAcceptsHttp)
       },
       logger: false,
       bodyLimit: 1,
@@ -195,11 +198,11 @@ export class PeerServer {
       else this.#notFound(request.raw, reply)
     })
 
-    // Bodies are sent as bytes, because fastify adds a charset to the type of text, which etcd does not.
+    // Bodies are sent as bytes, because fastify would add a charset to the content type of a string, and etcd sends none.
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(SNAPSHOT_TYPE, (_request, payload, done) => done(null, payload))
     app.get('/members', (_request, reply) => {
-      reply.header(CLUSTER_HEADER, identity.clusterId).header(BINDINGS_HEADER, JSON.stringify(identity.roster))
+      reply.header(CLUSTER_HEADER, identity.clusterId).header(BINDINGS_HEADER, JSON.stringify(identity.bindings))
       reply.header('content-type', 'application/json')
       return reply.send(listingBody(this.#options.members()))
     })
@@ -314,10 +317,10 @@ export class PeerServer {
     this.#streams.delete(from)
     previous?.close(new PeerError('MUSTER_PEER_CLOSED', 'the member opened a new stream'))
 
-    const traffic = transport.counters.of(from)
+    const traffic = transport.counters.forPeer(from)
     const { total } = transport.counters
     const stream = new Stream(socket, 'acceptor', limits, clock, {
-      frame: (content) => {
+      onFrame: (content) => {
         const messages = decodeFrame(content, from, identity.memberId)
         let appends = 0
         for (const message of messages) if (message.kind === 'append') appends++
@@ -328,7 +331,7 @@ export class PeerServer {
         }
         events.receive(messages)
       },
-      closed: (cause) => {
+      onClosed: (cause) => {
         if (this.#streams.get(from) === stream) {
           this.#streams.delete(from)
           transport.onPeerDisconnected(from)

@@ -16,7 +16,7 @@ export class SnapshotReceiver {
   readonly #sink: SnapshotSink
   readonly #self: MemberId
   readonly #idleMs: number
-  readonly #senders = new Map<MemberId, Promise<unknown>>()
+  readonly #transfersBySender = new Map<MemberId, Promise<unknown>>()
 
   constructor(sink: SnapshotSink, self: MemberId, idleMs: number) {
     this.#sink = sink
@@ -25,15 +25,16 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Receives a snapshot from `from`. Resolves with undefined if it was staged, otherwise with the reason. `header` is the encoded message.
+   * Receives a snapshot from `from`. Resolves with undefined if it was staged (saved beside the live state), otherwise with the reason.
+   * `header` is the encoded message.
    */
   async receive(from: MemberId, header: string | undefined, body: Readable): Promise<PeerRejection | undefined> {
-    if (this.#senders.has(from)) {
+    if (this.#transfersBySender.has(from)) {
       const message = `a snapshot from member ${from} is already on its way`
       return { status: 409, code: 'MUSTER_PEER_SNAPSHOT_BUSY', message }
     }
     const staging = this.#stage(from, header ?? '', body)
-    this.#senders.set(from, staging)
+    this.#transfersBySender.set(from, staging)
     try {
       if (await staging) return undefined
       return { status: 422, code: 'MUSTER_PEER_SNAPSHOT_REFUSED', message: 'the snapshot was not kept' }
@@ -42,13 +43,13 @@ export class SnapshotReceiver {
       if (error instanceof PeerError) return { status: 400, code: error.code, message }
       return { status: 422, code: 'MUSTER_PEER_SNAPSHOT_REFUSED', message }
     } finally {
-      this.#senders.delete(from)
+      this.#transfersBySender.delete(from)
     }
   }
 
   /** Resolves when the sink has finished with every snapshot. */
-  async settled(): Promise<void> {
-    await Promise.allSettled(this.#senders.values())
+  async waitForTransfers(): Promise<void> {
+    await Promise.allSettled(this.#transfersBySender.values())
   }
 
   async #stage(from: MemberId, header: string, body: Readable): Promise<boolean> {

@@ -52,7 +52,7 @@ async function openAndSend(
     const outgoing = await awaitSnapshot(options.snapshotSource.open(message), signal)
     if (outgoing === undefined)
       throw new PeerError('MUSTER_PEER_CLOSED', 'the term in which the snapshot was offered is over')
-    const { offer, chunks } = outgoing
+    const { message: offer, chunks } = outgoing
     const iterator = chunks[Symbol.asyncIterator]()
     try {
       // Read before connecting, because `return()` on a generator that never ran would not release its view of the state.

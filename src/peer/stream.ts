@@ -11,17 +11,17 @@ import { PeerError } from './errors.ts'
 import { FrameDecoder, KEEP_ALIVE_FRAME } from './frame.ts'
 import type { PeerLimits } from './options.ts'
 
-/** Frames up to this size are joined into one buffer: the copy costs less than handing over several. */
+/** Frames up to this size are joined into one buffer, because the copy costs less than writing several buffers. */
 const JOINED_BYTES_MAX = 16 * 1024
 
 /** The callbacks through which a stream notifies its owner. */
 export interface StreamEvents {
-  /** The content of a frame that is not a keep-alive. May call `close`. */
-  frame(content: Buffer): void
+  /** Receives the content of a frame that is not a keep-alive. May call `close`. */
+  onFrame(content: Buffer): void
   /** Reports the round-trip time of a keep-alive. Called only at the dialler. */
-  roundTrip?(ms: number): void
-  /** The socket is closed; nothing follows. `cause` says why, `MUSTER_PEER_CLOSED` when the other end closed it. */
-  closed(cause: Error): void
+  onRoundTrip?(ms: number): void
+  /** Called last, when the socket is closed. `cause` is the reason: `MUSTER_PEER_CLOSED` if the other end closed it. */
+  onClosed(cause: Error): void
 }
 
 export class Stream {
@@ -31,14 +31,14 @@ export class Stream {
   readonly #decoder: FrameDecoder
   readonly #repliesToKeepAlive: boolean
   readonly #silentTicksMax: number
-  readonly #closeMs: number
+  readonly #closeTimeoutMs: number
   readonly #ticker: NodeJS.Timeout
   #silentTicks = 0
   /** Acceptor only: a keep-alive was sent as a reply since the last tick, so the next tick need not send one. */
   #hasReplied = false
   /** When the unacknowledged keep-alive was sent; undefined if none is outstanding. */
   #pingSentMs: number | undefined
-  #cause: Error | undefined
+  #closeCause: Error | undefined
   #isClosed = false
   #deadline: NodeJS.Timeout | undefined
 
@@ -50,12 +50,12 @@ export class Stream {
     this.#decoder = new FrameDecoder(role === 'acceptor' ? limits.frameBytesMax : 0)
     this.#repliesToKeepAlive = role === 'acceptor'
     this.#silentTicksMax = Math.ceil(limits.keepAliveTimeoutMs / limits.keepAliveMs)
-    this.#closeMs = limits.closeMs
+    this.#closeTimeoutMs = limits.closeTimeoutMs
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     // A peer that half-closes has sent everything, and no longer reads.
     socket.on('end', () => socket.destroy())
     socket.on('error', (error) => {
-      this.#cause ??= new PeerError('MUSTER_PEER_CLOSED', `the stream broke: ${error.message}`, error)
+      this.#closeCause ??= new PeerError('MUSTER_PEER_CLOSED', `the stream broke: ${error.message}`, error)
     })
     socket.on('close', () => this.#onClose())
     this.#ticker = setInterval(() => this.#onTick(), limits.keepAliveMs)
@@ -87,24 +87,24 @@ export class Stream {
   }
 
   /**
-   * Ends the stream once the other end has read the queued data, or after `closeMs`. `closed` follows with `cause`. The socket is not
-   * destroyed right after the flush, because unread keep-alives would cause a TCP reset, which may overtake our last frame.
+   * Ends the stream once the other end has read the queued data, or after `closeTimeoutMs`. `onClosed` follows with `cause`. The socket is
+   * not destroyed right after the flush, because unread keep-alives would cause a TCP reset, which may overtake our last frame.
    */
   end(cause: Error): void {
-    this.#cause ??= cause
+    this.#closeCause ??= cause
     if (this.#isClosed || this.#deadline !== undefined) return
-    this.#deadline = setTimeout(() => this.#socket.destroy(), this.#closeMs)
+    this.#deadline = setTimeout(() => this.#socket.destroy(), this.#closeTimeoutMs)
     this.#socket.end()
   }
 
-  /** Closes at once; what is queued is lost. `closed` follows with `cause`. */
+  /** Closes at once, and discards queued data. `onClosed` follows with `cause`. */
   close(cause: Error): void {
-    this.#cause ??= cause
+    this.#closeCause ??= cause
     this.#socket.destroy()
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#cause !== undefined) return
+    if (this.#closeCause !== undefined) return
     this.#silentTicks = 0
     try {
       this.#decoder.push(chunk, this.#onFrame)
@@ -115,17 +115,17 @@ export class Stream {
   }
 
   readonly #onFrame = (content: Buffer): boolean => {
-    if (content.length > 0) this.#events.frame(content)
+    if (content.length > 0) this.#events.onFrame(content)
     else if (!this.#repliesToKeepAlive) this.#onKeepAliveReply()
     else this.#hasReplied = this.#sendKeepAlive()
-    return this.#cause === undefined
+    return this.#closeCause === undefined
   }
 
   #onKeepAliveReply(): void {
     if (this.#pingSentMs === undefined) return
     const tripMs = this.#clock.monotonicMs() - this.#pingSentMs
     this.#pingSentMs = undefined
-    this.#events.roundTrip?.(tripMs)
+    this.#events.onRoundTrip?.(tripMs)
   }
 
   #onTick(): void {
@@ -156,7 +156,7 @@ export class Stream {
     this.#isClosed = true
     clearInterval(this.#ticker)
     clearTimeout(this.#deadline)
-    this.#cause ??= new PeerError('MUSTER_PEER_CLOSED', 'the other end closed the stream')
-    this.#events.closed(this.#cause)
+    this.#closeCause ??= new PeerError('MUSTER_PEER_CLOSED', 'the other end closed the stream')
+    this.#events.onClosed(this.#closeCause)
   }
 }

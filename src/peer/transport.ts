@@ -23,8 +23,8 @@ export class PeerTransport implements Transport {
   /** Peers that connected to us but are not in our member list (`AcceptedHandshake.unknownPeerUrls`). */
   readonly #unknownPeers = new Set<MemberId>()
   /** The cancel function of each peer's snapshot transfer. */
-  readonly #snapshots = new Map<MemberId, () => void>()
-  readonly #closings = new Set<Promise<void>>()
+  readonly #snapshotCancellers = new Map<MemberId, () => void>()
+  readonly #pendingCloses = new Set<Promise<void>>()
   #isClosed = false
   #remotesChanged: () => void = () => {}
 
@@ -38,7 +38,7 @@ export class PeerTransport implements Transport {
     for (const message of messages) {
       const remote = this.#remotes.get(message.to)
       if (remote === undefined) this.#dropUnknown(message)
-      else if (remote.add(message)) toFlush.push(remote)
+      else if (remote.addToBatch(message)) toFlush.push(remote)
     }
     for (const remote of toFlush) remote.flush(this.#encoder)
     toFlush.length = 0
@@ -91,12 +91,12 @@ export class PeerTransport implements Transport {
     const remote = this.#remotes.get(id)
     if (!this.#unknownPeers.delete(id)) return
     if (remote !== undefined) this.#removePeer(remote)
-    this.counters.forget(id)
+    this.counters.removePeer(id)
   }
 
   sendSnapshot(to: MemberId, message: Message): void {
     const remote = this.#remotes.get(to)
-    if (remote === undefined || this.#isClosed || this.#snapshots.has(to)) {
+    if (remote === undefined || this.#isClosed || this.#snapshotCancellers.has(to)) {
       queueMicrotask(() => this.#reportSnapshot(to, false))
       return
     }
@@ -108,7 +108,7 @@ export class PeerTransport implements Transport {
     )
     const cancel = sendSnapshot(this.#options, remote.url, message as InstallSnapshot, (error) => {
       markDone()
-      this.#snapshots.delete(to)
+      this.#snapshotCancellers.delete(to)
       if (error !== undefined) {
         const { code } = error
         const fields = { remote: to, url: remote.url, code, reason: error.message }
@@ -116,7 +116,7 @@ export class PeerTransport implements Transport {
       }
       this.#reportSnapshot(to, error === undefined)
     })
-    this.#snapshots.set(to, cancel)
+    this.#snapshotCancellers.set(to, cancel)
   }
 
   /** Called when the member dials us. It is running, so our own connection to it skips the backoff. */
@@ -129,7 +129,7 @@ export class PeerTransport implements Transport {
     this.#remotesChanged = listener
   }
 
-  /** See `RemotePeer.agreedLevel`. */
+  /** The highest feature level that the peer agreed to in its last handshake; 0 if there was none. */
   agreedLevelOf(id: MemberId): number {
     return this.#remotes.get(id)?.agreedLevel ?? 0
   }
@@ -138,13 +138,13 @@ export class PeerTransport implements Transport {
     return Array.from(this.#remotes.values(), (remote) => remote.status())
   }
 
-  /** Ends every stream, timer and snapshot, within `closeMs`. No event follows the call. */
+  /** Ends every stream, timer and snapshot, within `closeTimeoutMs`. No event follows the call. */
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const cancel of this.#snapshots.values()) cancel()
+    for (const cancel of this.#snapshotCancellers.values()) cancel()
     for (const remote of this.#remotes.values()) this.#closeRemote(remote)
     this.#remotes.clear()
-    await Promise.all(this.#closings)
+    await Promise.all(this.#pendingCloses)
   }
 
   #open(id: MemberId, urls: readonly string[]): void {
@@ -153,7 +153,7 @@ export class PeerTransport implements Transport {
 
   #removePeer(remote: RemotePeer): void {
     this.#remotes.delete(remote.id)
-    this.#snapshots.get(remote.id)?.()
+    this.#snapshotCancellers.get(remote.id)?.()
     this.#closeRemote(remote)
   }
 
@@ -163,19 +163,19 @@ export class PeerTransport implements Transport {
 
   /** Makes `close` wait for this promise. */
   #trackClosing(closing: Promise<void>): void {
-    this.#closings.add(closing)
-    void closing.then(() => this.#closings.delete(closing))
+    this.#pendingCloses.add(closing)
+    void closing.then(() => this.#pendingCloses.delete(closing))
   }
 
   #dropUnknown(message: Message): void {
     this.counters.total.droppedMessages++
     const unsent = message.kind === 'propose' ? [message] : []
     queueMicrotask(() => {
-      if (!this.#isClosed) this.#options.events.unreachable(message.to, unsent)
+      if (!this.#isClosed) this.#options.events.onUnreachable(message.to, unsent)
     })
   }
 
   #reportSnapshot(to: MemberId, ok: boolean): void {
-    if (!this.#isClosed) this.#options.events.snapshotSent(to, ok)
+    if (!this.#isClosed) this.#options.events.onSnapshotSent(to, ok)
   }
 }

@@ -41,17 +41,17 @@ const VITALS = v.object({
 export type MemberVitals = Readonly<v.InferOutput<typeof VITALS>>
 
 /** The member's operation that the route calls. */
-export interface VitalsPort {
+export interface VitalsHandlers {
   /** Records the vitals of `from`, and returns those of this member. */
   exchange(from: MemberId, vitals: MemberVitals): MemberVitals
 }
 
-export function serveVitals(routes: FastifyInstance, port: VitalsPort): void {
+export function serveVitals(routes: FastifyInstance, handlers: VitalsHandlers): void {
   routes.post(VITALS_PATH, async ({ headers, query }) => {
     const fields = query as Readonly<Record<string, unknown>>
     const numbers = { wallMs: Number(fields['wallMs']), storeLimit: Number(fields['storeLimit']) }
     const vitals = parseWith(VITALS, { ...fields, ...numbers })
-    return JSON.stringify(port.exchange(senderOf(headers), vitals))
+    return JSON.stringify(handlers.exchange(senderOf(headers), vitals))
   })
 }
 

@@ -10,7 +10,10 @@ export const INCARNATION_HEADER = 'X-Muster-Founding'
 export interface ClusterIdentity {
   /** Empty if the server does not report one, as with etcd 0.4. */
   readonly clusterId: string
-  /** The cluster incarnation: a random id chosen at bootstrap. Missing on etcd, and on a cluster that was taken over from etcd. */
+  /**
+   * The cluster incarnation: a random id chosen at bootstrap, called `founding` on the wire and on disk. Missing on etcd, and on a cluster
+   * that was taken over from etcd.
+   */
   readonly founding?: string | undefined
   /** The random ids of the data directories, by member id. They are compared if either side has no incarnation id. */
   readonly disks?: Readonly<Record<string, string>> | undefined
@@ -20,7 +23,7 @@ export interface ClusterIdentity {
 export function isSameCluster(a: ClusterIdentity, b: ClusterIdentity): boolean {
   if (a.clusterId !== b.clusterId) return false
   if (a.founding && b.founding) return a.founding === b.founding
-  // Within one cluster, a member id never changes its disk.
+  // Within one cluster, a member id is always bound to the same data directory.
   return Object.entries(a.disks ?? {}).every(([member, disk]) => disk === (b.disks?.[member] ?? disk))
 }
 
@@ -35,14 +38,14 @@ export function parseIdentityHeaders(headers: Readonly<Record<string, unknown>>)
 }
 
 /** The reverse of `parseIdentityHeaders`, as a flat list of names and values. */
-export function identityHeaders({ clusterId, founding, disks }: ClusterIdentity): readonly string[] {
+export function identityHeaders({ clusterId, founding: incarnation, disks }: ClusterIdentity): readonly string[] {
   const pairs = ['X-Etcd-Cluster-Id', clusterId]
-  if (founding) pairs.push(INCARNATION_HEADER, founding)
+  if (incarnation) pairs.push(INCARNATION_HEADER, incarnation)
   if (disks !== undefined) pairs.push('X-Muster-Disks', new URLSearchParams(disks).toString())
   return pairs
 }
 
-/** For logs. */
-export function describeIdentity({ clusterId, founding }: ClusterIdentity): string {
-  return founding ? `${clusterId} (founding ${founding})` : clusterId
+/** Formats an identity for logs. */
+export function describeIdentity({ clusterId, founding: incarnation }: ClusterIdentity): string {
+  return incarnation ? `${clusterId} (founding ${incarnation})` : clusterId
 }

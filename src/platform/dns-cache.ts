@@ -32,7 +32,7 @@ interface DnsCacheEntry {
   lastGood?: LookupAddresses
   lastGoodAtMs: number
   /** The last response was that the name does not exist. A timeout does not count as a response. */
-  isGone?: boolean
+  isNxDomain?: boolean
   isSlow: boolean
   /** When a look-up last took so long that a name server must have timed out. */
   timedOutAtMs?: number
@@ -40,7 +40,7 @@ interface DnsCacheEntry {
 }
 
 /** The caller timed out, but the lookup continues. */
-export class LookupPending extends Error {}
+export class LookupPendingError extends Error {}
 
 export class DnsCache {
   readonly #resolve: (host: string) => Promise<LookupAddresses>
@@ -52,7 +52,7 @@ export class DnsCache {
   }
 
   /** The number of names whose lookups have timed out recently. */
-  get slowCount(): number {
+  get timedOutCount(): number {
     const sinceMs = performance.now() - REPORT_TIMEOUTS_MS
     return [...this.#entries.values()].filter(({ timedOutAtMs = sinceMs }) => timedOutAtMs > sinceMs).length
   }
@@ -62,7 +62,7 @@ export class DnsCache {
     const entry = this.#entryOf(host)
     const { lastGood } = entry
     if (lastGood !== undefined && performance.now() - entry.lastGoodAtMs < CACHE_MS) return lastGood
-    const pending = this.lookUp(host)
+    const pending = this.resolveUncached(host)
     if (lastGood === undefined) return pending
     const found = await resultWithin(
       entry.isSlow ? 0 : SLOW_MS,
@@ -74,17 +74,17 @@ export class DnsCache {
 
   /** Like `addressesOf`, but rejects after a "no such name" response until the name resolves again. */
   async addressesOfInstance(host: string): Promise<LookupAddresses> {
-    const found = await (this.isGone(host) ? this.lookUp(host) : this.addressesOf(host))
-    if (!this.isGone(host)) return found
+    const found = await (this.isNxDomain(host) ? this.resolveUncached(host) : this.addressesOf(host))
+    if (!this.isNxDomain(host)) return found
     throw Object.assign(new Error(`getaddrinfo ${NO_SUCH_NAME} ${host}`), { code: NO_SUCH_NAME })
   }
 
-  isGone(host: string): boolean {
-    return this.#entries.get(host)?.isGone === true
+  isNxDomain(host: string): boolean {
+    return this.#entries.get(host)?.isNxDomain === true
   }
 
   /** Queries the system resolver, without falling back to cached addresses. */
-  lookUp(host: string): Promise<LookupAddresses> {
+  resolveUncached(host: string): Promise<LookupAddresses> {
     const entry = this.#entryOf(host)
     if (entry.pending !== undefined) return entry.pending
     entry.pending = (entry.isSlow ? this.#slowQueue : Promise.resolve()).then(() => this.#resolveNow(host, entry))
@@ -97,12 +97,12 @@ export class DnsCache {
    *
    * @param waitMsMax Rejects after this time. The lookup continues, and serves the next attempt.
    */
-  async prepare(url: string, waitMsMax?: number): Promise<void> {
+  async preResolve(url: string, waitMsMax?: number): Promise<void> {
     const host = new URL(url).hostname
     if (host.startsWith('[') || isIP(host) !== 0) return
     const pending = this.addressesOf(host)
     if (await (waitMsMax === undefined ? pending : resultWithin(waitMsMax, pending))) return
-    throw new LookupPending(`the look-up of ${host} has not finished: check the name servers`)
+    throw new LookupPendingError(`the look-up of ${host} has not finished: check the name servers`)
   }
 
   /** The `lookup` option for sockets to members. */
@@ -115,10 +115,10 @@ export class DnsCache {
     try {
       entry.lastGood = await this.#resolve(host)
       entry.lastGoodAtMs = performance.now()
-      entry.isGone = false
+      entry.isNxDomain = false
       return entry.lastGood
     } catch (error) {
-      entry.isGone ||= (error as NodeJS.ErrnoException).code === NO_SUCH_NAME
+      entry.isNxDomain ||= (error as NodeJS.ErrnoException).code === NO_SUCH_NAME
       throw error
     } finally {
       entry.isSlow = performance.now() - beganMs > SLOW_MS

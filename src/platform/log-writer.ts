@@ -17,7 +17,7 @@ export class LogWriter {
   readonly #descriptor: number
   #buffer = ''
   #writing = false
-  #lost = 0
+  #droppedLines = 0
   readonly #idleCallbacks: (() => void)[] = []
 
   constructor(descriptor: number) {
@@ -27,7 +27,7 @@ export class LogWriter {
   /** Queues a line, including its line feed. */
   write(line: string): void {
     if (this.#buffer.length + line.length > BUFFERED_CHARS_MAX) {
-      this.#lost += 1
+      this.#droppedLines += 1
       return
     }
     this.#buffer += line
@@ -53,9 +53,11 @@ export class LogWriter {
       return
     }
     const text =
-      this.#lost === 0 ? this.#buffer : `${this.#buffer}${this.#lost} log lines were lost: nobody read them\n`
+      this.#droppedLines === 0
+        ? this.#buffer
+        : `${this.#buffer}${this.#droppedLines} log lines were lost: nobody read them\n`
     this.#buffer = ''
-    this.#lost = 0
+    this.#droppedLines = 0
     this.#send(Buffer.from(text))
   }
 

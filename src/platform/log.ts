@@ -47,10 +47,10 @@ export function createLog({ level, format, descriptor, colours }: LogOptions): P
 /** Formats the reason why a process ends as one JSON log line, including its line feed. */
 export function fatalLine(message: string, fields: object): string {
   let line = ''
-  const keep = (text: string): void => {
+  const capture = (text: string): void => {
     line = printableLines(text)
   }
-  pino({}, { write: keep }).fatal(fields, message)
+  pino({}, { write: capture }).fatal(fields, message)
   return line
 }
 
@@ -63,8 +63,8 @@ export function prettyLine(json: string, colours: boolean): string {
     .filter(([name]) => !HIDDEN_FIELDS.has(name))
     .map(([name, value]) => ` ${name}=${fieldText(value)}`)
   const time = new Date(Number(record['time'])).toISOString()
-  const painted = colours ? `\u001b[${COLOURS[level] ?? '0'}m${label}\u001b[0m` : label
-  return `${time} ${painted} ${printable(String(record['msg'] ?? ''))}${fields.join('')}\n`
+  const colouredLabel = colours ? `\u001b[${COLOURS[level] ?? '0'}m${label}\u001b[0m` : label
+  return `${time} ${colouredLabel} ${printable(String(record['msg'] ?? ''))}${fields.join('')}\n`
 }
 
 /** Formats a value without quotes if that is unambiguous. An error is shown as its stack, if it has one. */
@@ -78,7 +78,7 @@ function fieldText(value: unknown): string {
  * Makes the process exit after its last flush has failed. Node.js waits for a write to a full pipe even in `process.exit`. Only an exec of
  * another program ends that write and keeps the exit status.
  */
-export function endWithoutLog(): void {
+export function exitDespiteBlockedLog(): void {
   process.once('exit', (status) => {
     process.execve?.(process.execPath, [process.execPath, '-e', `process.exit(${status})`], {})
   })

@@ -8,12 +8,12 @@ import { Counter, collectDefaultMetrics, exponentialBuckets, Gauge, Histogram, R
 /** Values, each with its labels. */
 type LabelledValues<Label extends string> = Iterable<readonly [Readonly<Record<Label, string>>, number]>
 
-/** The number of completed reads and writes. `timed` counts the successful ones, and `ms` is their total latency. */
+/** The number of completed reads and writes. `successes` counts the successful ones, and `totalLatencyMs` is their total latency. */
 export interface RequestCounts {
   readonly reads: number
   readonly writes: number
-  readonly timed: number
-  readonly ms: number
+  readonly successes: number
+  readonly totalLatencyMs: number
 }
 
 const READS: readonly string[] = ['GET', 'QGET', 'HEAD']
@@ -21,7 +21,7 @@ const READS: readonly string[] = ['GET', 'QGET', 'HEAD']
 /** Counts requests of the key space. `method` is the HTTP method, or `QGET` for a quorum read. */
 export class RequestMeter {
   readonly registry = new Registry()
-  readonly #counts = { reads: 0, writes: 0, timed: 0, ms: 0 }
+  readonly #counts = { reads: 0, writes: 0, successes: 0, totalLatencyMs: 0 }
   readonly #received = this.#counter(
     'etcd_http_received_total',
     'Requests to the key space that were answered, except watches.',
@@ -42,14 +42,14 @@ export class RequestMeter {
   )
 
   /** Records a request that succeeded `ms` after it was read. */
-  succeeded(method: string, ms: number): void {
+  recordSuccess(method: string, ms: number): void {
     this.#count(method)
-    this.#counts.timed += 1
-    this.#counts.ms += ms
+    this.#counts.successes += 1
+    this.#counts.totalLatencyMs += ms
     this.#latency.observe({ method }, ms / 1000)
   }
 
-  failed(method: string, code: number): void {
+  recordFailure(method: string, code: number): void {
     this.#count(method)
     this.#failed.inc({ method, code })
   }
@@ -90,9 +90,9 @@ export class Metrics {
   )
   readonly #perScrapeRegistrations: ((metrics: Metrics, mayRead: MayRead) => void)[] = []
 
-  /** @param ofProcess Whether to collect process metrics too. That cannot be stopped, so a process should do it only once. */
-  constructor({ ofProcess = true }: { readonly ofProcess?: boolean } = {}) {
-    if (!ofProcess) return
+  /** @param collectProcessMetrics Whether to collect process metrics too. That cannot be stopped, so a process should do it only once. */
+  constructor({ collectProcessMetrics = true }: { readonly collectProcessMetrics?: boolean } = {}) {
+    if (!collectProcessMetrics) return
     // Sample the event loop delay every 50 ms. At the default of 10 ms, sampling alone is a fifth of an idle member's CPU.
     collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 50 })
   }
@@ -141,7 +141,7 @@ export class Metrics {
   }
 
   /** Registers a histogram that the caller updates. */
-  add(histogram: Histogram): void {
+  registerHistogram(histogram: Histogram): void {
     this.#registry.registerMetric(histogram)
   }
 
@@ -166,8 +166,8 @@ export class Metrics {
 
   /** All metrics in the Prometheus text format 0.0.4. */
   async text(mayRead?: MayRead): Promise<string> {
-    const own = new Metrics({ ofProcess: false })
-    for (const register of this.#perScrapeRegistrations) register(own, mayRead)
-    return Registry.merge([this.#registry, own.#registry, this.requests.registry]).metrics()
+    const perScrape = new Metrics({ collectProcessMetrics: false })
+    for (const register of this.#perScrapeRegistrations) register(perScrape, mayRead)
+    return Registry.merge([this.#registry, perScrape.#registry, this.requests.registry]).metrics()
   }
 }

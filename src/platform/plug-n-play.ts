@@ -7,7 +7,7 @@ import { CodedError } from './coded-error.ts'
 
 class PlugNPlayError extends CodedError<'MUSTER_YARN_PNP'> {}
 
-export function refusePlugNPlay(): void {
+export function assertNotYarnPnp(): void {
   if (process.versions['pnp'] === undefined) return
   throw new PlugNPlayError(
     'MUSTER_YARN_PNP',

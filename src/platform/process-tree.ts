@@ -40,17 +40,17 @@ export class ProcessTree {
   readonly #isGroup: boolean
   /** All descendants found so far, with their start times. Once their parent has exited, they could not be found again. */
   readonly #known = new Map<number, string>()
-  readonly #trustsHandlers: boolean
-  #isEnding = false
+  readonly #handlersForwardSignals: boolean
+  #isStopping = false
   /** The last stop signal, and the processes whose parents are expected to forward it. */
-  #delegated: { readonly signal: NodeJS.Signals; readonly parents: Map<number, number> } | undefined
+  #forwarded: { readonly signal: NodeJS.Signals; readonly parents: Map<number, number> } | undefined
 
   /**
-   * @param trustsHandlers Assume that any process that handles a stop signal stops its own children. Otherwise that is assumed only of
-   * muster.
+   * @param handlersForwardSignals Assume that any process that handles a stop signal stops its own children. Otherwise that is assumed only
+   * of muster.
    */
-  constructor(pid: number, isGroup: boolean, trustsHandlers = false) {
-    this.#trustsHandlers = trustsHandlers
+  constructor(pid: number, isGroup: boolean, handlersForwardSignals = false) {
+    this.#handlersForwardSignals = handlersForwardSignals
     this.#pid = pid
     this.#isGroup = isGroup
     const first = isGroup ? undefined : readProcessInfo(String(pid))
@@ -58,25 +58,25 @@ export class ProcessTree {
   }
 
   /** Whether a stop signal has been sent. */
-  get isEnding(): boolean {
-    return this.#isEnding
+  get isStopping(): boolean {
+    return this.#isStopping
   }
 
-  /** Calls `end` for a stop signal, and `notify` for any other. */
+  /** Calls `terminate` for a stop signal, and `notify` for any other. */
   signal(signal: NodeJS.Signals): void {
-    if (STOP_SIGNALS.has(signal)) this.end(signal)
+    if (STOP_SIGNALS.has(signal)) this.terminate(signal)
     else this.notify(signal)
   }
 
   /** Records that a stop signal was sent by another process. */
-  expectEnd(): void {
-    this.#isEnding = true
+  markStopping(): void {
+    this.#isStopping = true
   }
 
   /** Makes sure that every process in the tree gets the signal once. @throws Error if permission is denied. */
-  end(signal: NodeJS.Signals): void {
-    this.#isEnding = true
-    if (this.#isGroup && this.#delegate(this.#listProcesses() ?? [], signal).size === 0) {
+  terminate(signal: NodeJS.Signals): void {
+    this.#isStopping = true
+    if (this.#isGroup && this.#findForwardedTargets(this.#listProcesses() ?? [], signal).size === 0) {
       send(-this.#pid, signal)
       return
     }
@@ -95,9 +95,9 @@ export class ProcessTree {
   #freeze(signal: NodeJS.Signals, frozen: Set<number>): readonly number[] {
     for (let scans = 1; ; scans += 1) {
       const all = this.#listProcesses()
-      const delegated = this.#delegate(all ?? [], signal)
-      const pids = all?.map(({ pid }) => pid).filter((pid) => !delegated.has(pid))
-      const unfrozen = pids?.filter((pid) => !frozen.has(pid) && !handles(pid, signal)) ?? []
+      const forwarded = this.#findForwardedTargets(all ?? [], signal)
+      const pids = all?.map(({ pid }) => pid).filter((pid) => !forwarded.has(pid))
+      const unfrozen = pids?.filter((pid) => !frozen.has(pid) && !handlesSignal(pid, signal)) ?? []
       if (unfrozen.length === 0 || scans === SCANS_MAX) return pids ?? [this.#pid]
       for (const pid of unfrozen) {
         frozen.add(pid)
@@ -110,23 +110,25 @@ export class ProcessTree {
    * Finds the processes that will get the signal from an ancestor, since a second signal makes many servers drop their requests. @returns
    * their pids, each with its parent.
    */
-  #delegate(all: readonly ProcessInfo[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
+  #findForwardedTargets(all: readonly ProcessInfo[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
     const parents = new Map<number, number>()
-    const trusted = new Set(all.filter(({ pid }) => handles(pid, signal) && (this.#trustsHandlers || isMuster(pid))))
-    for (const { pid } of trusted) {
+    const forwarders = new Set(
+      all.filter(({ pid }) => handlesSignal(pid, signal) && (this.#handlersForwardSignals || isMuster(pid))),
+    )
+    for (const { pid } of forwarders) {
       for (const child of all.filter(({ parent }) => parent === pid)) {
         parents.set(child.pid, pid)
-        trusted.add(child)
+        forwarders.add(child)
       }
     }
-    this.#delegated = { signal, parents }
+    this.#forwarded = { signal, parents }
     return parents
   }
 
-  /** A script with a trap may exit without stopping its server. */
+  /** Signals the children whose parent exited without forwarding the signal, as a script with a trap may do. */
   #signalOrphans(): void {
-    if (this.#delegated === undefined || this.#delegated.parents.size === 0) return
-    const { signal, parents } = this.#delegated
+    if (this.#forwarded === undefined || this.#forwarded.parents.size === 0) return
+    const { signal, parents } = this.#forwarded
     for (const { pid, parent } of this.#listProcesses() ?? []) {
       if (parents.get(pid) !== parent && parents.delete(pid)) trySend(pid, signal)
     }
@@ -142,8 +144,8 @@ export class ProcessTree {
     const all = this.#listProcesses() ?? []
     const listeners = (pid: number): number[] => {
       const children = all.filter(({ parent }) => parent === pid)
-      const descendants = handles(pid, signal) ? [] : children.flatMap((child) => listeners(child.pid))
-      const handling = descendants.filter((one) => handles(one, signal))
+      const descendants = handlesSignal(pid, signal) ? [] : children.flatMap((child) => listeners(child.pid))
+      const handling = descendants.filter((one) => handlesSignal(one, signal))
       return handling.length > 0 ? handling : [pid]
     }
     sendToEach(listeners(this.#pid), signal)
@@ -153,7 +155,7 @@ export class ProcessTree {
   async waitForExit(waitMs: number): Promise<void> {
     if (await this.#isGoneWithin(waitMs)) return
     try {
-      this.end('SIGKILL')
+      this.terminate('SIGKILL')
     } catch {
       return
     }
@@ -171,7 +173,7 @@ export class ProcessTree {
   }
 
   #isAnyLeft(): boolean {
-    if (this.#isGroup) return livingGroups([this.#pid]).length > 0
+    if (this.#isGroup) return liveProcessGroups([this.#pid]).length > 0
     return (this.#listProcesses()?.length ?? Number(exists(this.#pid))) > 0
   }
 
@@ -187,7 +189,7 @@ export class ProcessTree {
 }
 
 /** Returns the process groups that still have a running process. */
-export function livingGroups(groups: readonly number[]): readonly number[] {
+export function liveProcessGroups(groups: readonly number[]): readonly number[] {
   const existing = groups.filter((group) => exists(-group))
   // A group also exists while only zombies are in it.
   const all = existing.length > 0 ? allProcesses() : undefined
@@ -213,7 +215,7 @@ function readProcessInfo(name: string): ProcessInfo | undefined {
   return { pid: Number.parseInt(stat, 10), parent: Number(parent), group: Number(group), startedAt: more[16] ?? '' }
 }
 
-function handles(pid: number, signal: NodeJS.Signals): boolean {
+function handlesSignal(pid: number, signal: NodeJS.Signals): boolean {
   const mask = /^SigCgt:\s*([0-9a-f]+)$/m.exec(readProc(String(pid), 'status'))?.[1] ?? '0'
   return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n
 }

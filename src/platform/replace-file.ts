@@ -1,5 +1,6 @@
 /**
- * Replaces a file atomically: readers see the old or the new content, even after a power cut.
+ * Replaces a file atomically: readers see the old or the new content, even after a power cut. The content is written to a temporary file
+ * (the draft), which is then renamed.
  *
  * The file keeps its mode, owner and group, and a symlink to it stays a symlink.
  */
@@ -64,23 +65,27 @@ export class DraftFile {
 
   static async open(path: string, options: ReplaceOptions = {}): Promise<DraftFile> {
     const inherits = options.isInternal !== true && !(await isUntrustedFile(path))
-    const target = inherits ? await targetOf(path) : path
-    const old = inherits ? await stat(target).catch(ifMissing) : undefined
-    const wanted = options.permissions ?? old
+    const target = inherits ? await resolveSymlinkTarget(path) : path
+    const old = inherits ? await stat(target).catch(undefinedIfMissing) : undefined
+    const permissions = options.permissions ?? old
     const draftPath = options.draftPath?.(target) ?? target + DRAFT_SUFFIX
     // Never write through an existing file: it may be a link, or open in another process.
     await rm(draftPath, { force: true })
-    const file = await open(draftPath, 'wx', wanted?.mode === undefined ? (options.mode ?? MODE_PRIVATE) : MODE_PRIVATE)
+    const file = await open(
+      draftPath,
+      'wx',
+      permissions?.mode === undefined ? (options.mode ?? MODE_PRIVATE) : MODE_PRIVATE,
+    )
     const draft = new DraftFile(draftPath, file, target)
     try {
-      if (wanted !== undefined) {
-        const { uid, gid, mode = (await file.stat()).mode } = wanted
+      if (permissions !== undefined) {
+        const { uid, gid, mode = (await file.stat()).mode } = permissions
         draft.chownFailure = await applyPermissions(file, { mode, uid, gid })
       }
       draft.#stats = await file.stat()
-      if (wanted !== undefined && draft.#stats.gid !== wanted.gid && dependsOnGroup(draft.#stats.mode))
+      if (permissions !== undefined && draft.#stats.gid !== permissions.gid && isReadableOnlyByGroup(draft.#stats.mode))
         throw new RangeError(
-          `${path} would lose its group ${wanted.gid}: run this as a member of that group, or as root`,
+          `${path} would lose its group ${permissions.gid}: run this as a member of that group, or as root`,
         )
       return draft
     } catch (error) {
@@ -121,7 +126,7 @@ export class DraftFile {
   /** Whether the file at `path` is still this draft. Only the default draft name is shared with other writers. */
   async #isOurs(): Promise<boolean> {
     if (this.path !== this.#target + DRAFT_SUFFIX) return true
-    return (await lstat(this.path).catch(ifMissing))?.ino === this.#stats?.ino
+    return (await lstat(this.path).catch(undefinedIfMissing))?.ino === this.#stats?.ino
   }
 
   /** A bind-mounted file, as in containers, cannot be renamed over. This is the only case that is not atomic. */
@@ -140,17 +145,19 @@ export class DraftFile {
 }
 
 /** Resolves the symlinks at `path`, even if their target does not exist yet. */
-export async function targetOf(path: string): Promise<string> {
+export async function resolveSymlinkTarget(path: string): Promise<string> {
   // Links that form a loop are an error here.
-  const real = await realpath(path).catch(ifMissing)
+  const real = await realpath(path).catch(undefinedIfMissing)
   if (real !== undefined) return real
-  const link = await readlink(path).catch((error: unknown) => (hasCode(error, 'EINVAL') ? undefined : ifMissing(error)))
-  return link === undefined ? path : targetOf(resolve(await realpath(dirname(path)), link))
+  const link = await readlink(path).catch((error: unknown) =>
+    hasCode(error, 'EINVAL') ? undefined : undefinedIfMissing(error),
+  )
+  return link === undefined ? path : resolveSymlinkTarget(resolve(await realpath(dirname(path)), link))
 }
 
 /** Whether another user owns the file in a shared folder like /tmp, where any user could plant a file or link to capture what is written. */
 export async function isUntrustedFile(path: string): Promise<boolean> {
-  const found = await lstat(path).catch(ifMissing)
+  const found = await lstat(path).catch(undefinedIfMissing)
   if (found === undefined || found.uid === process.geteuid?.()) return false
   const folder = await stat(dirname(path))
   return (folder.mode & SHARED_FOLDER_BITS) === SHARED_FOLDER_BITS && folder.uid !== found.uid
@@ -167,15 +174,15 @@ async function applyPermissions(file: FileHandle, { mode, uid, gid }: FilePermis
         throw error
       },
     )
-  const now = await file.stat()
-  const failure = now.uid === uid && now.gid === gid ? undefined : await chown(uid)
-  if (failure !== undefined) await chown(now.uid)
-  if ((now.mode & MODE_BITS) !== (mode & MODE_BITS)) await file.chmod(mode & MODE_BITS)
+  const current = await file.stat()
+  const failure = current.uid === uid && current.gid === gid ? undefined : await chown(uid)
+  if (failure !== undefined) await chown(current.uid)
+  if ((current.mode & MODE_BITS) !== (mode & MODE_BITS)) await file.chmod(mode & MODE_BITS)
   return failure
 }
 
-/** Whether the group decides who may read. */
-export function dependsOnGroup(mode: number): boolean {
+/** Whether the file's group may read it, and other users may not. */
+export function isReadableOnlyByGroup(mode: number): boolean {
   return (mode & 0o044) === 0o040
 }
 
@@ -184,7 +191,7 @@ function throwNotSynced(cause: Error): never {
 }
 
 /** A `catch` handler that turns a missing file into undefined. */
-export function ifMissing(error: unknown): undefined {
+export function undefinedIfMissing(error: unknown): undefined {
   if (!hasCode(error, 'ENOENT')) throw error
 }
 

@@ -9,10 +9,10 @@ export function parseWith<T>(schema: v.GenericSchema<unknown, T>, value: unknown
   const result = v.safeParse(schema, value, { abortEarly: true, message: describeIssue })
   if (result.success) return result.output
   const [{ path = [], message }] = result.issues
-  const steps = path.map(({ key }) =>
+  const segments = path.map(({ key }) =>
     typeof key === 'number' ? `[${key}]` : `.${String(key).slice(0, NAME_CHARS_MAX)}`,
   )
-  throw new RangeError(`${rootName}${steps.join('')}: ${message}`.replace(/^(\.|: )/, ''))
+  throw new RangeError(`${rootName}${segments.join('')}: ${message}`.replace(/^(\.|: )/, ''))
 }
 
 /** Returns undefined if the text is not JSON, or does not match the schema. */
@@ -36,7 +36,7 @@ export const RECORD = v.custom<Readonly<Record<string, unknown>>>(isRecord, 'exp
 export const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 
 /** Reports an unknown field before a missing one, since the unknown field is usually a misspelling of the missing one. */
-export function closedObject<Entries extends v.ObjectEntries>(entries: Entries) {
+export function strictObject<Entries extends v.ObjectEntries>(entries: Entries) {
   const known = Object.keys(entries)
   const unknownIn = (record: object): string | undefined => Object.keys(record).find((name) => !known.includes(name))
   return v.pipe(

@@ -29,14 +29,14 @@ export interface ShellOptions {
 
 export type ShellOutcome =
   | { readonly kind: 'refused' | 'not started'; readonly why: string }
-  | { readonly kind: 'exited'; readonly code: number | null; readonly by: NodeJS.Signals | null }
+  | { readonly kind: 'exited'; readonly code: number | null; readonly exitSignal: NodeJS.Signals | null }
   | { readonly kind: 'stuck' }
 
 /** Runs `sh -c`. Never rejects. */
-export function runShell(command: string, options: ShellOptions): Promise<{ end: ShellOutcome; output: string }> {
+export function runShell(command: string, options: ShellOptions): Promise<{ outcome: ShellOutcome; output: string }> {
   const { signal, name, outputCharsMax, mayStartDaemons } = options
   const why = reasonNotToStart(name)
-  if (why !== undefined) return Promise.resolve({ end: { kind: 'refused', why }, output: '' })
+  if (why !== undefined) return Promise.resolve({ outcome: { kind: 'refused', why }, output: '' })
   return new Promise((done) => {
     const env = { ...process.env, ...options.variables }
     const child = spawn('/bin/sh', ['-c', command], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
@@ -50,13 +50,13 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
       })
     }
     child.once('error', (error) => finish({ kind: 'not started', why: error.message }))
-    child.once('exit', (code, by) => {
-      const end: ShellOutcome = { kind: 'exited', code, by }
-      if (!mayStartDaemons) return finish(end)
-      const late = setTimeout(finish, OUTPUT_WAIT_MS_MAX, end)
+    child.once('exit', (code, exitSignal) => {
+      const outcome: ShellOutcome = { kind: 'exited', code, exitSignal }
+      if (!mayStartDaemons) return finish(outcome)
+      const outputTimer = setTimeout(finish, OUTPUT_WAIT_MS_MAX, outcome)
       child.once('close', () => {
-        clearTimeout(late)
-        finish(end)
+        clearTimeout(outputTimer)
+        finish(outcome)
       })
     })
     if (signal.aborted) kill()
@@ -77,14 +77,14 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
     }
 
     /** May be called more than once. The first call gives the result. */
-    function finish(end: ShellOutcome): void {
+    function finish(outcome: ShellOutcome): void {
       signal.removeEventListener('abort', kill)
       child.unref()
       for (const pipe of pipes) {
-        if (mayStartDaemons && pid !== undefined && pipe.readable) keepReading(pipe)
+        if (mayStartDaemons && pid !== undefined && pipe.readable) drainWithCat(pipe)
         pipe.destroy()
       }
-      done({ end, output: output.trim() })
+      done({ outcome, output: output.trim() })
     }
   })
 }
@@ -93,7 +93,7 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
  * A daemon that the command started still has this pipe, and would die of SIGPIPE on its next write. So the read end is handed to a `cat`,
  * which outlives this process and exits with the daemon.
  */
-function keepReading(pipe: Readable): void {
+function drainWithCat(pipe: Readable): void {
   spawn('cat', { stdio: [pipe, 'ignore', 'ignore'], detached: true, cwd: '/' })
     .on('error', () => {})
     .unref()

@@ -3,12 +3,12 @@ import process from 'node:process'
 
 let queue: ((text: string) => void) | undefined
 
-export function writeError(text: string): void {
+export function writeStderr(text: string): void {
   if (queue === undefined) process.stderr.write(text)
   else queue(text)
 }
 
 /** @param write The write function of a log on standard error, or undefined to return to direct writes. */
-export function queueErrors(write: typeof queue): void {
+export function setStderrQueue(write: typeof queue): void {
   queue = write
 }

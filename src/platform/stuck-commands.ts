@@ -5,7 +5,7 @@
  * remain, and would fail a healthy check forever.
  */
 import type { ChildProcess } from 'node:child_process'
-import { livingGroups } from './process-tree.ts'
+import { liveProcessGroups } from './process-tree.ts'
 
 /** With this many stuck runs, a command fails without being started. A few are tolerated, since the next run may well succeed. */
 export const STUCK_RUNS_MAX = 32
@@ -37,6 +37,6 @@ function pruneExited(): void {
   const orphaned = [...stuck]
     .filter(([, { shell }]) => (shell.exitCode ?? shell.signalCode) !== null)
     .map(([group]) => group)
-  const living = livingGroups(orphaned)
+  const living = liveProcessGroups(orphaned)
   for (const group of orphaned) if (!living.includes(group)) stuck.delete(group)
 }

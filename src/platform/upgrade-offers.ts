@@ -26,7 +26,7 @@ interface NodeHttpParser {
 /** Connections that have made an offer, each with the request at whose end the parser has yet to stop. */
 const offers = new WeakMap<Duplex, IncomingMessage | undefined>()
 
-/** The `shouldUpgradeCallback` of a server. Each of its connections needs `resumeAfterOffers` too. */
+/** The `shouldUpgradeCallback` of a server. Each of its connections needs `keepParsingAfterUpgradeOffers` too. */
 export function declineUpgrade(request: IncomingMessage): false {
   const { socket } = request
   if (!offers.has(socket)) interceptNativeReads(parserOf(socket))
@@ -38,7 +38,7 @@ export function declineUpgrade(request: IncomingMessage): false {
  * Call for each connection that `node:http` has just accepted. Parsers are pooled, and the patched `execute` does not affect their later
  * users.
  */
-export function resumeAfterOffers(socket: Duplex): void {
+export function keepParsingAfterUpgradeOffers(socket: Duplex): void {
   const parser = parserOf(socket)
   if (parser !== undefined) parser.execute = execute
 }

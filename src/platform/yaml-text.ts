@@ -130,16 +130,16 @@ function refuseLargeCollections(text: string): void {
   const keys: number[] = []
   const items: number[] = []
   for (const [at, line] of text.split('\n').entries()) {
-    const [lead = ''] = /^ *(?:- +)*/.exec(line) ?? []
-    const dash = lead.indexOf('-')
+    const [indent = ''] = /^ *(?:- +)*/.exec(line) ?? []
+    const dash = indent.indexOf('-')
     const isKey = /:(\s|$)/.test(line)
     if (!isKey && dash < 0) continue
-    const from = dash < 0 ? lead.length : dash
+    const from = dash < 0 ? indent.length : dash
     items.length = Math.min(items.length, from + 1)
     keys.length = Math.min(keys.length, dash < 0 ? from + 1 : from)
     if (dash >= 0) items[dash] = (items[dash] ?? 0) + 1
-    if (isKey) keys[lead.length] = (keys[lead.length] ?? 0) + 1
-    if ((keys[lead.length] ?? 0) > MAP_KEYS_MAX) throw new Error(`line ${at + 1}: ${TOO_MANY_KEYS}`)
+    if (isKey) keys[indent.length] = (keys[indent.length] ?? 0) + 1
+    if ((keys[indent.length] ?? 0) > MAP_KEYS_MAX) throw new Error(`line ${at + 1}: ${TOO_MANY_KEYS}`)
     if ((items[from] ?? 0) > LIST_ITEMS_MAX) throw new Error(`line ${at + 1}: ${TOO_MANY_ITEMS}`)
   }
 }

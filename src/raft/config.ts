@@ -12,10 +12,10 @@ export interface RaftConfig {
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number
   /**
-   * The longest election timeout after the leader's process is reported gone. It is drawn from [0, n), so that followers do not all
-   * campaign at once.
+   * The longest election timeout after the leader's process is known to have exited. The timeout is drawn from [0, n), so that followers do
+   * not all campaign at once.
    */
-  readonly goneTicksMax: number
+  readonly leaderGoneTicksMax: number
   /** Bytes of entries in one append. Too low: many messages. Too high: one message holds up the heartbeats behind it. */
   readonly appendBytesMax: number
   /** Appends in flight to one follower. At 1 MiB each and 1 ms round trip, 256 is never the limit on a LAN. */
@@ -42,7 +42,7 @@ export interface RaftConfig {
 export const RAFT_DEFAULTS = {
   electionTicks: 50,
   heartbeatTicks: 5,
-  goneTicksMax: 8,
+  leaderGoneTicksMax: 8,
   appendBytesMax: 1024 * 1024,
   inflightCountMax: 256,
   inflightBytesMax: 4 * 1024 * 1024,
@@ -57,7 +57,7 @@ export const RAFT_DEFAULTS = {
 export function checkRaftConfig(config: RaftConfig): void {
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks is at least 1')
   assert(config.electionTicks > config.heartbeatTicks, 'electionTicks is more than heartbeatTicks')
-  assert(config.goneTicksMax >= 1 && config.goneTicksMax <= config.electionTicks)
+  assert(config.leaderGoneTicksMax >= 1 && config.leaderGoneTicksMax <= config.electionTicks)
   for (const bytes of [
     config.appendBytesMax,
     config.inflightBytesMax,

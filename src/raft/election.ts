@@ -14,7 +14,7 @@ import { holdsLease, isPromotable, randomTicks } from './state.ts'
 import type { MemberId } from './types.ts'
 
 /** A write that took more election timeouts than this was a hang, and does not indicate how slow other disks are. */
-const DISK_TIMEOUTS_MAX = 3
+const SLOW_WRITE_TIMEOUTS_MAX = 3
 
 /**
  * Starts a pre-vote. Does nothing on a leader, a non-member, or a learner that was never a voter. It also does nothing while a committed
@@ -54,7 +54,7 @@ export function retryTimeoutNow(state: RaftState): void {
 export function onPreVote(state: RaftState, message: PreVote): void {
   if (message.term > state.term && holdsLease(state)) return
   // The reply would overtake our own pending vote, and end that election before the vote is counted.
-  if (message.term > state.term && (state.awaitsSlowVotes || state.messagesAfterSync.some(isVote))) return
+  if (message.term > state.term && (state.isElectionExtended || state.messagesAfterSync.some(isVote))) return
   const granted = message.term > state.term && state.log.isUpToDate(message.lastIndex, message.lastTerm)
   state.messages.push({
     kind: 'preVoteReply',
@@ -115,9 +115,9 @@ export function countOwnVote(state: RaftState): void {
  * have to finish their current write, and then save their own votes. A new election before that would only split the vote.
  */
 export function extendElectionTimeout(state: RaftState, ticks: number): void {
-  const allowed = Math.min(ticks, DISK_TIMEOUTS_MAX * state.config.electionTicks)
-  state.awaitsSlowVotes = true
-  state.electionTimeout += ticks + 2 * allowed + randomTicks(state.config, 2 * allowed)
+  const graceTicks = Math.min(ticks, SLOW_WRITE_TIMEOUTS_MAX * state.config.electionTicks)
+  state.isElectionExtended = true
+  state.electionTimeout += ticks + 2 * graceTicks + randomTicks(state.config, 2 * graceTicks)
 }
 
 function mayCampaign(state: RaftState): boolean {

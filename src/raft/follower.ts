@@ -16,14 +16,14 @@ import type { Append, Heartbeat, InstallSnapshot } from './message.ts'
 import { advanceReadTimer } from './reads.ts'
 import { becomeFollower } from './roles.ts'
 import type { RaftState } from './state.ts'
-import { followClock, isPromotable, randomTicks } from './state.ts'
+import { adoptLeaderClock, isPromotable, randomTicks } from './state.ts'
 import type { Entry, Index, MemberId, Proposal, Term } from './types.ts'
 import { EntryKind } from './types.ts'
 
 /** Advances the timers of a member that is not the leader, without acting on timeouts. */
 export function advanceFollowerTimers(state: RaftState, ticks: number): void {
   state.electionElapsed += ticks
-  state.goneTicksLeft = Math.max(0, state.goneTicksLeft - ticks)
+  state.leaderGoneTicksLeft = Math.max(0, state.leaderGoneTicksLeft - ticks)
   advanceReadTimer(state, ticks)
 }
 
@@ -49,11 +49,14 @@ export function onLeaderContact(state: RaftState, leader: MemberId): boolean {
   return true
 }
 
-/** The leader's process is gone. Ends its lease and shortens the election timeout, unless this member was demoted. */
+/**
+ * Called when the leader's process has exited. Ends its lease and shortens the election timeout, unless this member was demoted to a
+ * learner.
+ */
 export function onLeaderGone(state: RaftState): void {
-  state.goneTicksLeft = state.config.electionTicks
+  state.leaderGoneTicksLeft = state.config.electionTicks
   becomeFollower(state, state.term, undefined)
-  if (!state.isLeaving) state.electionTimeout = randomTicks(state.config, state.config.goneTicksMax)
+  if (!state.isDemoted) state.electionTimeout = randomTicks(state.config, state.config.leaderGoneTicksMax)
 }
 
 /** Appends the leader's entries, or rejects them with a hint at where the logs may match. */
@@ -69,20 +72,21 @@ export function onAppend(state: RaftState, message: Append): void {
   }
   if (lastNewIndex > log.commitIndex) {
     log.merge(prevIndex, entries)
-    if (entries.length > 0) followClock(state, (entries[entries.length - 1] as Entry).stampMs)
+    if (entries.length > 0) adoptLeaderClock(state, (entries[entries.length - 1] as Entry).stampMs)
     log.commitTo(Math.min(message.commitIndex, lastNewIndex))
   }
   clearResolvedConflict(state, lastNewIndex)
   // An append that only raises the commit index over acknowledged entries needs no reply, which saves one message per commit. If the leader
   // repeats it because a reply was lost, it raises nothing, and gets a reply.
-  const onlyCommit = entries.length === 0 && prevIndex <= state.acknowledgedIndex && log.commitIndex > commitBefore
-  if (!onlyCommit) acknowledge(state, message.from, Math.max(lastNewIndex, log.commitIndex))
+  const onlyRaisesCommit =
+    entries.length === 0 && prevIndex <= state.acknowledgedIndex && log.commitIndex > commitBefore
+  if (!onlyRaisesCommit) acknowledge(state, message.from, Math.max(lastNewIndex, log.commitIndex))
 }
 
-/** Updates the replicated clock and the commit index, and replies without waiting for the disk. */
+/** Updates the commit index and the replicated clock (the leader's time, by which keys expire), and replies without waiting for the disk. */
 export function onHeartbeat(state: RaftState, message: Heartbeat): void {
-  followClock(state, message.stampMs)
-  // Capped at our last index. The leader's figure can be higher only if this member's disk lost entries that it had acknowledged.
+  adoptLeaderClock(state, message.stampMs)
+  // Capped at our last index. The leader's commit index can be higher only if this member's disk lost entries that it had acknowledged.
   state.log.commitTo(Math.min(message.commitIndex, state.log.lastIndex))
   state.messages.push({
     kind: 'heartbeatReply',
@@ -93,14 +97,14 @@ export function onHeartbeat(state: RaftState, message: Heartbeat): void {
   })
 }
 
-/** Handles a snapshot whose rows are already staged. Installs it only if it contains something new. */
+/** Handles a snapshot whose data are already staged (saved beside the live state). Installs it only if it contains something new. */
 export function onInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { log } = state
   const { snapshot } = message
   if (!isValidMembership(snapshot.membership)) return
   if (snapshot.index > log.commitIndex) {
     // After a log conflict, the snapshot may lack the entries in dispute, and installing it would destroy their only copy.
-    if (state.logConflict?.kind === 'refused') {
+    if (state.logConflict?.kind === 'rejectedLeader') {
       rejectLeader(state, message.from)
       return
     }
@@ -110,7 +114,7 @@ export function onInstallSnapshot(state: RaftState, message: InstallSnapshot): v
       log.restore(snapshot)
       state.snapshot = snapshot
       state.membership = snapshot.membership
-      followClock(state, snapshot.stampMs)
+      adoptLeaderClock(state, snapshot.stampMs)
     }
   }
   acknowledge(state, message.from, log.commitIndex)
@@ -118,34 +122,34 @@ export function onInstallSnapshot(state: RaftState, message: InstallSnapshot): v
 
 /** Queues proposals to be forwarded to the leader with the next batch. Returns false if the queue is full. */
 export function queueForwardedProposals(state: RaftState, proposals: readonly Proposal[]): boolean {
-  let bytes = state.forwardBytes
+  let bytes = state.bytesToForward
   for (const proposal of proposals) bytes += entryBytes(proposal)
-  if (bytes > state.config.uncommittedBytesMax && state.forwards.length > 0) return false
-  for (const proposal of proposals) state.forwards.push(proposal)
-  state.forwardBytes = bytes
+  if (bytes > state.config.uncommittedBytesMax && state.proposalsToForward.length > 0) return false
+  for (const proposal of proposals) state.proposalsToForward.push(proposal)
+  state.bytesToForward = bytes
   return true
 }
 
 /** Forwards the queued proposals in messages of bounded size. A membership change gets its own message, because the leader may reject it. */
 export function sendForwardedProposals(state: RaftState): void {
-  const { forwards, leader } = state
-  if (forwards.length === 0 || leader === undefined) return
-  state.forwards = []
-  state.forwardBytes = 0
+  const { proposalsToForward, leader } = state
+  if (proposalsToForward.length === 0 || leader === undefined) return
+  state.proposalsToForward = []
+  state.bytesToForward = 0
   let from = 0
-  while (from < forwards.length) {
-    const end = chunkEnd(forwards, from, state.config.proposeBytesMax)
-    const proposals = forwards.slice(from, end)
+  while (from < proposalsToForward.length) {
+    const end = chunkEnd(proposalsToForward, from, state.config.proposeBytesMax)
+    const proposals = proposalsToForward.slice(from, end)
     state.messages.push({ kind: 'propose', from: state.id, to: leader, term: state.term, proposals })
     from = end
   }
 }
 
-function chunkEnd(forwards: readonly Proposal[], from: number, bytesMax: number): number {
+function chunkEnd(proposalsToForward: readonly Proposal[], from: number, bytesMax: number): number {
   let end = from
   let bytes = 0
-  while (end < forwards.length) {
-    const proposal = forwards[end] as Proposal
+  while (end < proposalsToForward.length) {
+    const proposal = proposalsToForward[end] as Proposal
     bytes += entryBytes(proposal)
     if (end > from && (bytes > bytesMax || proposal.kind === EntryKind.membership)) break
     end++

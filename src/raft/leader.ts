@@ -9,7 +9,7 @@ import { clearResolvedConflict, recordMissingEntries } from './log-conflict.ts'
 import { applyChange, isMember, isVoter, majority, majorityIndex } from './membership.ts'
 import type { AppendReply, HeartbeatReply } from './message.ts'
 import type { Progress } from './progress.ts'
-import { beginRound, finishRoundIfConfirmed } from './reads.ts'
+import { beginReadRound, finishReadRoundIfConfirmed } from './reads.ts'
 import { sendAppends, sendHeartbeats, sendReadRound, sendTimeoutNow } from './replication.ts'
 import { appendProposal, becomeFollower, syncFollowers } from './roles.ts'
 import type { RaftState } from './state.ts'
@@ -69,7 +69,7 @@ export function broadcastCommit(state: RaftState): void {
 
 /** Sends the messages for one batch. It sends one heartbeat, however many intervals passed during a slow write. */
 export function sendLeaderMessages(state: RaftState): void {
-  const isNewRound = beginRound(state)
+  const isNewRound = beginReadRound(state)
   if (state.heartbeatDue) {
     sendHeartbeats(state)
     requestTransfer(state)
@@ -105,7 +105,7 @@ export function appendProposals(state: RaftState, proposals: readonly Proposal[]
   if (changes > 0 && (changes > 1 || !mayChangeMembership(state))) return 'membershipPending'
   for (const proposal of proposals) {
     appendProposal(state, proposal)
-    if (proposal.kind === EntryKind.membership) state.membershipIndex = state.log.lastIndex
+    if (proposal.kind === EntryKind.membership) state.pendingMembershipIndex = state.log.lastIndex
   }
   return 'accepted'
 }
@@ -126,7 +126,7 @@ export function onAppendReply(state: RaftState, reply: AppendReply): void {
     if (follower.indicatesDataLoss(reply.matchIndex)) {
       // A voter's acknowledgements have counted toward commits and cannot be withdrawn. The probe is repeated after a heartbeat.
       if (isVoter(state.membership, follower.id)) {
-        if (follower.confirmDataLoss()) state.lostVoter = follower.id
+        if (follower.confirmDataLoss()) state.voterWithDataLoss = follower.id
         return
       }
       follower.resetMatch()
@@ -136,9 +136,9 @@ export function onAppendReply(state: RaftState, reply: AppendReply): void {
   }
   clearResolvedConflict(state, reply.matchIndex)
   const advanced = follower.acknowledge(reply.matchIndex)
-  const agreed = follower.state === 'probe' && reply.matchIndex === follower.matchIndex
+  const isProbeMatched = follower.state === 'probe' && reply.matchIndex === follower.matchIndex
   const caughtUp = follower.state === 'snapshot' && follower.matchIndex >= log.compactIndex
-  if (agreed || caughtUp) follower.becomeReplicate()
+  if (isProbeMatched || caughtUp) follower.becomeReplicate()
   if (!advanced) return
   advanceCommit(state)
   if (follower.id === state.transferTarget) requestTransfer(state)
@@ -150,12 +150,12 @@ export function onHeartbeatReply(state: RaftState, reply: HeartbeatReply): void 
   follower.onHeartbeatReply(state.log.lastIndex)
   if (reply.readRound <= follower.readRound) return
   follower.readRound = reply.readRound
-  finishRoundIfConfirmed(state)
+  finishReadRoundIfConfirmed(state)
 }
 
 /** Counts the leader's own log toward the majority, once the last batch is on its disk. */
 export function acknowledgeOwnWrite(state: RaftState): void {
-  if (state.own?.acknowledge(state.log.writtenIndex)) advanceCommit(state)
+  if (state.ownProgress?.acknowledge(state.log.writtenIndex)) advanceCommit(state)
 }
 
 /**
@@ -163,17 +163,17 @@ export function acknowledgeOwnWrite(state: RaftState): void {
  * overwritten, and is committed only by one of this term after it (Raft paper, 5.4.2 and figure 8).
  */
 function advanceCommit(state: RaftState): void {
-  const { log, matches } = state
-  matches.length = 0
-  for (const voter of state.membership.voters) matches.push(state.progress.get(voter)?.matchIndex ?? 0)
-  const index = majorityIndex(matches)
+  const { log, quorumScratch: matchIndexes } = state
+  matchIndexes.length = 0
+  for (const voter of state.membership.voters) matchIndexes.push(state.progress.get(voter)?.matchIndex ?? 0)
+  const index = majorityIndex(matchIndexes)
   const before = log.commitIndex
   if (index <= before || log.termAt(index) !== state.term) return
   log.commitTo(index)
   notifyOriginsOfCommit(state, before, index)
   // A membership change was committed, or entries of an earlier leader that may contain one. Followers get the commit index in the batch
   // that applies the change, because a follower that it removes gets no later messages.
-  if (state.membershipIndex > before && state.membershipIndex <= index) broadcastCommit(state)
+  if (state.pendingMembershipIndex > before && state.pendingMembershipIndex <= index) broadcastCommit(state)
   state.uncommittedBytes -= log.bytesBetween(before, index)
 }
 
@@ -195,10 +195,10 @@ export function changeMembership(state: RaftState, change: MembershipChange): vo
   const before = state.membership
   state.membership = applyChange(before, change)
   if (state.membership === before) return
-  const votes = isVoter(state.membership, state.id)
-  if (change.id === state.id) state.isLeaving = change.kind === 'demote'
+  const isStillVoter = isVoter(state.membership, state.id)
+  if (change.id === state.id) state.isDemoted = change.kind === 'demote'
   if (state.role === 'leader') onMembershipApplied(state)
-  else if (state.role !== 'follower' && !votes) stepDown(state)
+  else if (state.role !== 'follower' && !isStillVoter) stepDown(state)
 }
 
 /** Updates the leader after `state.membership` has changed. */
@@ -214,7 +214,7 @@ function onMembershipApplied(state: RaftState): void {
     state.transferTarget = undefined
   }
   advanceCommit(state)
-  finishRoundIfConfirmed(state)
+  finishReadRoundIfConfirmed(state)
 }
 
 /**
@@ -231,7 +231,7 @@ export function retainAfterIndex(state: RaftState): Index {
   return lowest
 }
 
-/** A follower's process is gone. It counts as inactive until it replies again. */
+/** Called when a follower's process has exited. The follower counts as inactive until it replies again. */
 export function onFollowerGone(state: RaftState, id: MemberId): void {
   const follower = state.progress.get(id)
   if (follower === undefined || id === state.id) return
@@ -245,7 +245,7 @@ export function probeFollower(state: RaftState, id: MemberId): void {
   if (follower?.state === 'replicate' && id !== state.id) follower.becomeProbe()
 }
 
-/** A snapshot transfer has ended. If `ok`, the follower has staged it, and an acknowledgement will follow. */
+/** Called when a snapshot transfer has ended. If `ok`, the follower has saved the snapshot, and an acknowledgement will follow. */
 export function onSnapshotReport(state: RaftState, id: MemberId, ok: boolean): void {
   const follower = state.progress.get(id)
   if (follower?.state !== 'snapshot') return
@@ -279,7 +279,7 @@ function hasQuorum(state: RaftState): boolean {
 }
 
 function mayChangeMembership(state: RaftState): boolean {
-  return hasCommittedInTerm(state) && state.membershipIndex <= state.log.appliedIndex
+  return hasCommittedInTerm(state) && state.pendingMembershipIndex <= state.log.appliedIndex
 }
 
 /** Sends `timeoutNow` to the transferee if it has the whole log. Repeated with every heartbeat, because the message may be lost. */

@@ -24,7 +24,7 @@ export function rejectIfConflicting(state: RaftState, message: Append): boolean 
  * writes through that leader would mix two histories.
  */
 export function rejectLeader(state: RaftState, leader: MemberId): void {
-  state.logConflict = { kind: 'refused', member: leader, term: state.term, index: state.log.commitIndex }
+  state.logConflict = { kind: 'rejectedLeader', member: leader, term: state.term, index: state.log.commitIndex }
   becomeFollower(state, state.term, undefined)
   sendCommitNotice(state, leader)
 }
@@ -32,7 +32,7 @@ export function rejectLeader(state: RaftState, leader: MemberId): void {
 /** Whether this member has rejected that leader in this term. If so, it resends the commit notice, which may have been lost. */
 export function isRejectedLeader(state: RaftState, leader: MemberId): boolean {
   const { logConflict } = state
-  if (logConflict?.kind !== 'refused' || logConflict.member !== leader) return false
+  if (logConflict?.kind !== 'rejectedLeader' || logConflict.member !== leader) return false
   if (logConflict.term !== state.term) return false
   sendCommitNotice(state, leader)
   return true
@@ -68,9 +68,9 @@ export function onCommitNotice(state: RaftState, notice: AppendReply): void {
   if (!isMember(state.membership, from)) return
   if (role === 'follower' || log.termAt(hintIndex) === hintTerm) return
   // Before its first commit a leader takes no membership change, so this is where its log ended when it was elected.
-  const lastIndex = role === 'leader' ? state.membershipIndex : log.lastIndex
-  const isElected = role === 'leader' && hasCommittedInTerm(state)
-  if (!isElected && isBefore(lastIndex, log.termAt(lastIndex) ?? 0, hintIndex, hintTerm)) {
+  const lastIndex = role === 'leader' ? state.pendingMembershipIndex : log.lastIndex
+  const hasCommittedAsLeader = role === 'leader' && hasCommittedInTerm(state)
+  if (!hasCommittedAsLeader && isBefore(lastIndex, log.termAt(lastIndex) ?? 0, hintIndex, hintTerm)) {
     becomeFollower(state, state.term, undefined)
   } else if (role === 'leader') {
     recordMissingEntries(state, from, hintIndex)
@@ -79,7 +79,7 @@ export function onCommitNotice(state: RaftState, notice: AppendReply): void {
 
 /** Leader only: records that a follower holds committed entries up to `index` that this log lacks. */
 export function recordMissingEntries(state: RaftState, follower: MemberId, index: Index): void {
-  state.logConflict = { kind: 'lacking', member: follower, term: state.term, index }
+  state.logConflict = { kind: 'missingEntries', member: follower, term: state.term, index }
   state.progress.get(follower)?.markInactive()
 }
 

@@ -9,7 +9,7 @@ import { EntryKind } from './types.ts'
 const ENTRY_OVERHEAD_BYTES = 64
 
 /** Compacted slots that must accumulate before the array is copied. With fewer, the copy costs more than the memory is worth. */
-const DEAD_SLOTS_MIN = 1024
+const COMPACTED_SLOTS_MIN = 1024
 
 const NO_ENTRIES: readonly Entry[] = []
 
@@ -33,9 +33,9 @@ export interface LogStart {
  * terms and timestamps never decrease from one entry to the next.
  */
 export class RaftLog {
-  #tail: Entry[]
-  /** Slots of `#tail` that held compacted entries. The entry at index i is in slot `#deadSlots + i - #compactIndex - 1`. */
-  #deadSlots = 0
+  #entries: Entry[]
+  /** Slots of `#entries` that held compacted entries. The entry at index i is in slot `#compactedSlots + i - #compactIndex - 1`. */
+  #compactedSlots = 0
   #compactIndex: Index
   #compactTerm: Term
   #compactStampMs: number
@@ -46,7 +46,7 @@ export class RaftLog {
 
   constructor(start: LogStart) {
     const { snapshot, entries } = start
-    this.#tail = entries.slice()
+    this.#entries = entries.slice()
     this.#compactIndex = snapshot.index
     this.#compactTerm = snapshot.term
     this.#compactStampMs = snapshot.stampMs
@@ -65,7 +65,7 @@ export class RaftLog {
     assert(this.#commitIndex <= this.lastIndex, 'what was committed is on disk')
   }
 
-  /** The entry before the first one kept; its term and stamp are still known. */
+  /** The compaction point: the entry before the first one kept. Its term and timestamp are still known. */
   get compactIndex(): Index {
     return this.#compactIndex
   }
@@ -75,18 +75,20 @@ export class RaftLog {
   }
 
   get lastIndex(): Index {
-    return this.#compactIndex + this.#tail.length - this.#deadSlots
+    return this.#compactIndex + this.#entries.length - this.#compactedSlots
   }
 
   get lastTerm(): Term {
-    return this.#tail.length === this.#deadSlots ? this.#compactTerm : (this.#tail[this.#tail.length - 1] as Entry).term
+    return this.#entries.length === this.#compactedSlots
+      ? this.#compactTerm
+      : (this.#entries[this.#entries.length - 1] as Entry).term
   }
 
   /** The timestamp of the last entry, which is the highest in the log. */
   get lastStampMs(): number {
-    return this.#tail.length === this.#deadSlots
+    return this.#entries.length === this.#compactedSlots
       ? this.#compactStampMs
-      : (this.#tail[this.#tail.length - 1] as Entry).stampMs
+      : (this.#entries[this.#entries.length - 1] as Entry).stampMs
   }
 
   /** The highest index known to be on the disks of a majority. */
@@ -115,7 +117,7 @@ export class RaftLog {
     return this.#at(index)?.term
   }
 
-  /** Stamp of the entry at `index`, which must be the compaction point or kept. */
+  /** The timestamp of the entry at `index`, which must be the compaction point or a later entry. */
   stampAt(index: Index): number {
     if (index === this.#compactIndex) return this.#compactStampMs
     const entry = this.#at(index)
@@ -169,7 +171,7 @@ export class RaftLog {
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, 'a leader appends at the end')
     assert(entry.term >= this.lastTerm && entry.stampMs >= this.lastStampMs, 'terms and stamps never decrease')
-    this.#tail.push(entry)
+    this.#entries.push(entry)
   }
 
   /**
@@ -182,11 +184,14 @@ export class RaftLog {
     while (skip < known && this.termAt(prevIndex + 1 + skip) === (entries[skip] as Entry).term) skip++
     if (skip >= entries.length) return
     if (prevIndex + 1 + skip <= this.lastIndex) this.#truncateFrom(prevIndex + 1 + skip)
-    for (let i = skip; i < entries.length; i++) this.#tail.push(entries[i] as Entry)
-    assert((this.#tail[this.#tail.length - 1] as Entry).index === this.lastIndex, "a leader's entries are contiguous")
+    for (let i = skip; i < entries.length; i++) this.#entries.push(entries[i] as Entry)
+    assert(
+      (this.#entries[this.#entries.length - 1] as Entry).index === this.lastIndex,
+      "a leader's entries are contiguous",
+    )
   }
 
-  /** Entries from `from` on, up to `bytesMax` but at least one. `from` must be kept. */
+  /** Returns the entries starting at `from`, up to `bytesMax` but at least one. `from` must not be compacted. */
   slice(from: Index, bytesMax: number): readonly Entry[] {
     assert(from > this.#compactIndex, 'only kept entries can be read')
     return this.#take(from, this.lastIndex, bytesMax)
@@ -248,24 +253,24 @@ export class RaftLog {
     assert(index <= this.#appliedIndex, 'only applied entries can be forgotten')
     if (index <= this.#compactIndex) return
     const entry = this.#at(index) as Entry
-    const dead = this.#deadSlots + index - this.#compactIndex
-    // The slots stay for a while. Their entries must not, since each may hold megabytes.
-    this.#tail.fill(undefined as unknown as Entry, this.#deadSlots, dead)
-    this.#deadSlots = dead
+    const compactedSlots = this.#compactedSlots + index - this.#compactIndex
+    // The slots stay for a while, but are emptied, since each entry may hold megabytes.
+    this.#entries.fill(undefined as unknown as Entry, this.#compactedSlots, compactedSlots)
+    this.#compactedSlots = compactedSlots
     this.#compactIndex = index
     this.#compactTerm = entry.term
     this.#compactStampMs = entry.stampMs
-    if (this.#deadSlots >= DEAD_SLOTS_MIN && this.#deadSlots * 2 >= this.#tail.length) {
-      this.#tail = this.#tail.slice(this.#deadSlots)
-      this.#deadSlots = 0
+    if (this.#compactedSlots >= COMPACTED_SLOTS_MIN && this.#compactedSlots * 2 >= this.#entries.length) {
+      this.#entries = this.#entries.slice(this.#compactedSlots)
+      this.#compactedSlots = 0
     }
   }
 
   /** Resets to an empty log that starts after `snapshot`. Nothing counts as written until the next batch is on disk. */
   restore(snapshot: SnapshotMeta): void {
     assert(snapshot.index > this.#commitIndex, 'a snapshot never takes back what is committed')
-    this.#tail = []
-    this.#deadSlots = 0
+    this.#entries = []
+    this.#compactedSlots = 0
     this.#compactIndex = snapshot.index
     this.#compactTerm = snapshot.term
     this.#compactStampMs = snapshot.stampMs
@@ -276,7 +281,7 @@ export class RaftLog {
   }
 
   /** Asserts the class invariants, in constant time. */
-  check(): void {
+  checkInvariants(): void {
     assert(this.#compactIndex <= this.#appliedIndex, 'only applied entries are compacted')
     assert(this.#appliedIndex <= this.#commitIndex, 'only committed entries are applied')
     assert(this.#commitIndex <= this.lastIndex, 'only entries that are here are committed')
@@ -285,25 +290,25 @@ export class RaftLog {
   }
 
   #at(index: Index): Entry | undefined {
-    return index > this.#compactIndex ? this.#tail[this.#deadSlots + index - this.#compactIndex - 1] : undefined
+    return index > this.#compactIndex ? this.#entries[this.#compactedSlots + index - this.#compactIndex - 1] : undefined
   }
 
   #take(from: Index, to: Index, bytesMax: number): readonly Entry[] {
-    const first = this.#deadSlots + from - this.#compactIndex - 1
-    const end = this.#deadSlots + to - this.#compactIndex
+    const first = this.#compactedSlots + from - this.#compactIndex - 1
+    const end = this.#compactedSlots + to - this.#compactIndex
     let last = first
     let bytes = 0
     while (last < end) {
-      bytes += entryBytes(this.#tail[last] as Entry)
+      bytes += entryBytes(this.#entries[last] as Entry)
       if (bytes > bytesMax && last > first) break
       last++
     }
-    return this.#tail.slice(first, last)
+    return this.#entries.slice(first, last)
   }
 
   #truncateFrom(index: Index): void {
     assert(index > this.#commitIndex, 'a committed entry is never cut off')
-    this.#tail.length = this.#deadSlots + index - this.#compactIndex - 1
+    this.#entries.length = this.#compactedSlots + index - this.#compactIndex - 1
     // The disk may still hold the truncated entries. Their indexes count as unwritten, so that the new entries overwrite them.
     this.#submittedIndex = Math.min(this.#submittedIndex, index - 1)
     this.#writtenIndex = Math.min(this.#writtenIndex, index - 1)

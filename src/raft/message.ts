@@ -73,7 +73,7 @@ export interface Heartbeat extends Header {
   readonly commitIndex: Index
   /** Number of the latest read round; 0 when no read waits. */
   readonly readRound: number
-  /** The leader's replicated clock now, in whole milliseconds. */
+  /** The leader's replicated clock (the cluster's time, by which keys expire), in whole milliseconds. */
   readonly stampMs: number
 }
 
@@ -84,8 +84,8 @@ export interface HeartbeatReply extends Header {
 }
 
 /**
- * Offers a snapshot. The rows are sent on a separate stream (`peer/snapshot-send.ts`), and the receiving core gets this message only once
- * they are staged beside the live state. Needs no sync.
+ * Offers a snapshot. Its data are sent on a separate stream (`peer/snapshot-send.ts`), and the receiving core gets this message only once
+ * they are saved beside the live state. Needs no sync.
  */
 export interface InstallSnapshot extends Header {
   readonly kind: 'installSnapshot'

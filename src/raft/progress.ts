@@ -37,7 +37,7 @@ export class Progress {
    */
   commitDue = false
   /** No heartbeat reply has arrived in this heartbeat interval, so the next one may trigger a repeated probe. */
-  mayRepeat = true
+  awaitsHeartbeatReply = true
   /** In the probe state: an append is outstanding, and no other is sent until an append reply or a heartbeat reply arrives. */
   probeSent = false
   /** Send an append even if it is empty, because an earlier one may have been lost. */
@@ -136,7 +136,7 @@ export class Progress {
   }
 
   /** An append up to `lastIndex` with `bytes` of entries was sent; `bytes` is 0 when it carried none. */
-  sent(lastIndex: Index, bytes: number, commitIndex: Index): void {
+  recordAppendSent(lastIndex: Index, bytes: number, commitIndex: Index): void {
     assert(!this.isPaused, 'nothing is sent to a paused follower')
     this.appendDue = false
     this.commitDue = false
@@ -165,14 +165,14 @@ export class Progress {
   }
 
   /**
-   * Handles the rejection of an append after `rejectedIndex`. The next probe goes to `agreeIndex`, beyond which the logs cannot match.
+   * Handles the rejection of an append after `rejectedIndex`. The next probe goes to `hintIndex`, beyond which the logs cannot match.
    * Returns false if the rejection is stale.
    */
-  backOff(rejectedIndex: Index, agreeIndex: Index): boolean {
+  backOff(rejectedIndex: Index, hintIndex: Index): boolean {
     const stale = this.state === 'probe' ? rejectedIndex !== this.nextIndex - 1 : rejectedIndex <= this.matchIndex
     if (stale || this.state === 'snapshot') return false
     this.#become('probe')
-    this.nextIndex = Math.max(Math.min(rejectedIndex, agreeIndex + 1), this.matchIndex + 1)
+    this.nextIndex = Math.max(Math.min(rejectedIndex, hintIndex + 1), this.matchIndex + 1)
     this.sentCommitIndex = Math.min(this.sentCommitIndex, this.nextIndex - 1)
     return true
   }
@@ -201,15 +201,15 @@ export class Progress {
    */
   onHeartbeatReply(lastIndex: Index): void {
     this.markActive()
-    if (!this.mayRepeat) return
-    this.mayRepeat = false
+    if (!this.awaitsHeartbeatReply) return
+    this.awaitsHeartbeatReply = false
     this.probeSent = false
     if (this.isFull) this.#freeFirst()
     if (this.matchIndex < lastIndex) this.appendDue = true
   }
 
   /** Asserts the class invariants, in constant time. */
-  check(lastIndex: Index): void {
+  checkInvariants(lastIndex: Index): void {
     assert(this.matchIndex < this.nextIndex, 'what is next comes after what matches')
     assert(this.matchIndex <= lastIndex, 'a follower never matches more than there is')
     assert(this.state === 'replicate' || this.#count === 0, 'only replication runs ahead of the answers')

@@ -30,10 +30,17 @@ import type { Message } from './message.ts'
 import { addRead } from './reads.ts'
 import type { EarlyReady, Ready } from './ready.ts'
 import type { LogConflict, PersistedRaftState, RaftState } from './state.ts'
-import { changedHardState, changedRoleView, checkInvariants, createState, snapshotMetaAt, stampNow } from './state.ts'
+import {
+  changedHardState,
+  changedRoleView,
+  checkInvariants,
+  createState,
+  currentTimestampMs,
+  snapshotMetaAt,
+} from './state.ts'
 import type { RaftStatus } from './status.ts'
 import { statusOf } from './status.ts'
-import { admitEarlierTerm, admitLaterTerm } from './terms.ts'
+import { handleEarlierTerm, handleLaterTerm } from './terms.ts'
 import type { Entry, Index, MemberId, Membership, MembershipChange, Proposal, SnapshotMeta, Term } from './types.ts'
 
 export type { ProposeResult } from './leader.ts'
@@ -45,7 +52,7 @@ const NO_ENTRIES: readonly Entry[] = []
 /**
  * One member's Raft state machine.
  *
- * Only one batch is outstanding at a time. Between `ready()` and `written()`, inputs and `earlyReady()` are allowed, but not another
+ * Only one batch is outstanding at a time. Between `ready()` and `markWritten()`, inputs and `earlyReady()` are allowed, but not another
  * `ready()`.
  */
 export class Raft {
@@ -61,9 +68,9 @@ export class Raft {
     checkInvariants(this.#state)
   }
 
-  /** The replicated clock in whole milliseconds. */
+  /** The replicated clock: the cluster's time, which only the leader advances and by which keys expire. In whole milliseconds. */
   get clockMs(): number {
-    return stampNow(this.#state)
+    return currentTimestampMs(this.#state)
   }
 
   get term(): Term {
@@ -84,9 +91,9 @@ export class Raft {
     return retainAfterIndex(this.#state)
   }
 
-  /** Leader: a voter whose disk has lost what it had acknowledged; undefined where none is known. */
-  get lostVoter(): MemberId | undefined {
-    return this.#state.lostVoter
+  /** On a leader: a voter whose disk has lost entries that it had acknowledged. Undefined if none is known. */
+  get voterWithDataLoss(): MemberId | undefined {
+    return this.#state.voterWithDataLoss
   }
 
   /** The known conflict with another member about committed entries. Undefined if there is none, or that member was removed. */
@@ -109,7 +116,7 @@ export class Raft {
    * Advances the timers for a period in which this member could not read its messages. Timeouts fire only at the next `tick`. Pass the
    * queued messages to `step` before that, so that their senders do not count as silent.
    */
-  wait(ticks: number): void {
+  advanceTimers(ticks: number): void {
     if (this.#state.role === 'leader') advanceLeaderTimers(this.#state, ticks)
     else advanceFollowerTimers(this.#state, ticks)
   }
@@ -143,8 +150,8 @@ export class Raft {
   step(message: Message): void {
     const state = this.#state
     if (message.to !== state.id || message.from === state.id) return
-    if (message.term > state.term && !admitLaterTerm(state, message)) return
-    if (message.term < state.term && !admitEarlierTerm(state, message)) return
+    if (message.term > state.term && !handleLaterTerm(state, message)) return
+    if (message.term < state.term && !handleEarlierTerm(state, message)) return
     dispatchMessage(state, message)
     checkInvariants(state)
   }
@@ -161,7 +168,7 @@ export class Raft {
   }
 
   /** Requests a linearizable read. `context` is returned in `Ready.reads` or `Ready.readsDropped`. */
-  read(context: number): void {
+  requestRead(context: number): void {
     addRead(this.#state, context)
   }
 
@@ -203,7 +210,7 @@ export class Raft {
     if (this.#state.role === 'leader') this.#state.heartbeatDue = true
   }
 
-  /** The member's process is gone: its connection closed, and a redial was refused. */
+  /** Reports that the member's process has exited: its connection closed, and a redial was refused. */
   reportGone(id: MemberId): void {
     const state = this.#state
     if (state.role === 'leader') onFollowerGone(state, id)
@@ -216,7 +223,7 @@ export class Raft {
     if (this.#state.role === 'leader') probeFollower(this.#state, id)
   }
 
-  /** The transfer of the snapshot that was offered to the member has ended: its rows are staged there, or it failed. */
+  /** Reports that the snapshot transfer to the member has ended. If `ok`, the member has saved the snapshot. */
   reportSnapshot(id: MemberId, ok: boolean): void {
     if (this.#state.role === 'leader') onSnapshotReport(this.#state, id, ok)
   }
@@ -234,7 +241,7 @@ export class Raft {
 
   /** Call this when the state in an installed snapshot shows that this member was demoted. */
   markDemoted(): void {
-    this.#state.isLeaving = true
+    this.#state.isDemoted = true
   }
 
   /** Discards entries up to `index`, which must be applied. Does nothing if they are already compacted. Returns the new start of the log. */
@@ -318,7 +325,7 @@ export class Raft {
   }
 
   /** Reports that the last batch is on disk. Its `messagesAfterSync` may now be sent. */
-  written(): void {
+  markWritten(): void {
     assert(this.#writing, 'only a batch that was handed out can be written')
     this.#writing = false
     const state = this.#state

@@ -23,7 +23,7 @@ export function addRead(state: RaftState, context: number): void {
  * Leader, once per batch: starts a round for all waiting reads, unless one is in progress or nothing is committed in this term yet. Returns
  * whether heartbeats must be sent to the voters.
  */
-export function beginRound(state: RaftState): boolean {
+export function beginReadRound(state: RaftState): boolean {
   const { reads } = state
   if (reads.round !== 0 || (reads.waiting.length === 0 && reads.followerRequests.length === 0)) return false
   if (!hasCommittedInTerm(state)) return false
@@ -34,19 +34,19 @@ export function beginRound(state: RaftState): boolean {
   reads.inFlightFollowerRequests = reads.followerRequests
   reads.waiting = []
   reads.followerRequests = []
-  finishRoundIfConfirmed(state)
+  finishReadRoundIfConfirmed(state)
   return reads.round !== 0
 }
 
 /** Leader: finishes the current round if a majority has confirmed it. A single voter is a majority by itself. */
-export function finishRoundIfConfirmed(state: RaftState): void {
-  const { reads, matches } = state
+export function finishReadRoundIfConfirmed(state: RaftState): void {
+  const { reads, quorumScratch: confirmedRounds } = state
   if (reads.round === 0) return
-  matches.length = 0
+  confirmedRounds.length = 0
   for (const voter of state.membership.voters) {
-    matches.push(voter === state.id ? reads.round : (state.progress.get(voter)?.readRound ?? 0))
+    confirmedRounds.push(voter === state.id ? reads.round : (state.progress.get(voter)?.readRound ?? 0))
   }
-  if (majorityIndex(matches) >= reads.round) finishRound(state)
+  if (majorityIndex(confirmedRounds) >= reads.round) finishReadRound(state)
 }
 
 /** Leader: queues a follower's request, replacing its earlier one. A repeat of a request in the current round is ignored. */
@@ -87,7 +87,7 @@ export function onReadIndexReply(state: RaftState, message: ReadIndexReply): voi
   if (message.round === state.reads.round) releaseReads(state, message.index)
 }
 
-function finishRound(state: RaftState): void {
+function finishReadRound(state: RaftState): void {
   const { reads } = state
   for (const { from, round } of reads.inFlightFollowerRequests) {
     // The follower's reads wait until it has applied this index, so it needs the commit index now.

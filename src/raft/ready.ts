@@ -1,8 +1,8 @@
 /**
- * The batch of work that the Raft core returns, and the caller's duty for each field.
+ * The batch of work that the Raft core returns, and what the caller has to do with each field.
  *
  * The caller sends `messages`, then installs `snapshot` and writes `entries` and `hardState` atomically. Once that is on disk, it calls
- * `written()` and sends `messagesAfterSync`. It may apply `committed` immediately, because those entries are already on the disks of a
+ * `markWritten()` and sends `messagesAfterSync`. It may apply `committed` immediately, because those entries are already on the disks of a
  * majority.
  */
 import type { Message } from './message.ts'
@@ -10,7 +10,7 @@ import type { Entry, HardState, Index, MemberId, Role, SnapshotMeta, Term } from
 
 /** A read that may be served from the tree as soon as this member has applied `index`. */
 export interface ReadReady {
-  /** The number the caller gave to `read`. */
+  /** The number that the caller passed to `requestRead`. */
   readonly context: number
   readonly index: Index
 }
@@ -31,13 +31,13 @@ export interface Ready {
   /** To persist. They are contiguous, and replace all entries on disk from the first one's index on. */
   readonly entries: readonly Entry[]
   /**
-   * A snapshot that the core has accepted. The staged rows become the state, and the log on disk is emptied up to `index`, in the same
-   * write as the rest of this batch.
+   * A snapshot that the core has accepted. Its data, which are already saved beside the live state, become the state, and the log on disk
+   * is emptied up to `index`, in the same write as the rest of this batch.
    */
   readonly snapshot: SnapshotMeta | undefined
   /** To send immediately, so that other members write to their disks in parallel with us. */
   readonly messages: readonly Message[]
-  /** To send after `written()`, because they depend on the state that this batch persists. */
+  /** To send after `markWritten()`, because they depend on the state that this batch persists. */
   readonly messagesAfterSync: readonly Message[]
   /** To apply, in order. Bounded by `appliedBytesMax` and `appliedCountMax`. The rest follows in the next batch. */
   readonly committed: readonly Entry[]
@@ -47,6 +47,6 @@ export interface Ready {
   readonly readsDropped: readonly number[]
   /** Present when role, term or leader changed since the last batch. */
   readonly roleView: RoleView | undefined
-  /** Whether the write must be synced before `written()`, because it has entries, a term or a vote. */
+  /** Whether the write must be synced before `markWritten()`, because it has entries, a term or a vote. */
   readonly mustSync: boolean
 }

@@ -8,7 +8,7 @@ import { entryBytes } from './log.ts'
 import { isVoter } from './membership.ts'
 import type { Progress } from './progress.ts'
 import type { RaftState } from './state.ts'
-import { snapshotMetaAt, stampNow } from './state.ts'
+import { currentTimestampMs, snapshotMetaAt } from './state.ts'
 import type { Entry, Index, MemberId } from './types.ts'
 
 const NO_ENTRIES: readonly Entry[] = []
@@ -27,7 +27,7 @@ export function sendAppends(state: RaftState): void {
   const { logConflict } = state
   // Skip a follower that holds committed entries which this log lacks, because they may be the only copy.
   const conflictingMember =
-    logConflict?.kind === 'lacking' && logConflict.term === state.term ? logConflict.member : undefined
+    logConflict?.kind === 'missingEntries' && logConflict.term === state.term ? logConflict.member : undefined
   for (const follower of state.followers) if (follower.id !== conflictingMember) replicate(state, follower, slice)
 }
 
@@ -35,7 +35,7 @@ export function sendAppends(state: RaftState): void {
 export function sendHeartbeats(state: RaftState): void {
   state.heartbeatDue = false
   for (const follower of state.followers) {
-    follower.mayRepeat = true
+    follower.awaitsHeartbeatReply = true
     sendHeartbeat(state, follower)
   }
 }
@@ -61,7 +61,7 @@ function sendHeartbeat(state: RaftState, follower: Progress): void {
     // Beyond what is known to match, the follower may hold other entries at these indexes.
     commitIndex: Math.min(follower.matchIndex, state.log.commitIndex),
     readRound: state.reads.round,
-    stampMs: stampNow(state),
+    stampMs: currentTimestampMs(state),
   })
 }
 
@@ -99,7 +99,7 @@ function replicate(state: RaftState, follower: Progress, slice: CachedSlice): vo
       entries,
       commitIndex: log.commitIndex,
     })
-    follower.sent(prevIndex + entries.length, hasEntries ? slice.bytes : 0, log.commitIndex)
+    follower.recordAppendSent(prevIndex + entries.length, hasEntries ? slice.bytes : 0, log.commitIndex)
   }
 }
 

@@ -5,7 +5,7 @@ import assert from 'node:assert'
 import { entryBytes } from './log.ts'
 import { Progress } from './progress.ts'
 import type { RaftState } from './state.ts'
-import { randomElectionTicks, stampNow } from './state.ts'
+import { currentTimestampMs, randomElectionTicks } from './state.ts'
 import type { MemberId, Proposal, Term } from './types.ts'
 import { EntryKind } from './types.ts'
 
@@ -15,7 +15,7 @@ const NO_DATA = new Uint8Array(0)
 export function becomeFollower(state: RaftState, term: Term, leader: MemberId | undefined): void {
   assert(term >= state.term, 'a member never goes back to an earlier term')
   assert(leader !== state.id, 'nobody follows itself')
-  if (leader !== undefined) state.goneTicksLeft = 0
+  if (leader !== undefined) state.leaderGoneTicksLeft = 0
   if (leader !== state.leader || term !== state.term) dropReads(state)
   resetRoleState(state)
   if (term > state.term) {
@@ -57,23 +57,23 @@ export function becomeLeader(state: RaftState): void {
   resetRoleState(state)
   state.role = 'leader'
   state.leader = state.id
-  state.goneTicksLeft = 0
+  state.leaderGoneTicksLeft = 0
   state.clockMs = Math.max(state.clockMs, state.log.lastStampMs)
   state.clockTerm = state.term
-  // Whatever is in the log from before may be a membership change: it must be applied before the next is proposed.
-  state.membershipIndex = state.log.lastIndex
+  // Entries of earlier terms may include a membership change, which must be applied before the next one is proposed.
+  state.pendingMembershipIndex = state.log.lastIndex
   state.uncommittedBytes = state.log.bytesBetween(state.log.commitIndex, state.log.lastIndex)
   syncFollowers(state)
   appendProposal(state, { kind: EntryKind.noop, origin: state.id, seq: 0, data: NO_DATA, checksum: 0 })
 }
 
-/** Appends a proposal to the leader's log, stamped with the replicated clock. */
+/** Appends a proposal to the leader's log, with a timestamp from the replicated clock. */
 export function appendProposal(state: RaftState, proposal: Proposal): void {
   assert(state.role === 'leader', 'only a leader appends')
   state.log.append({
     index: state.log.lastIndex + 1,
     term: state.term,
-    stampMs: stampNow(state),
+    stampMs: currentTimestampMs(state),
     kind: proposal.kind,
     origin: proposal.origin,
     seq: proposal.seq,
@@ -96,17 +96,17 @@ export function syncFollowers(state: RaftState): void {
     // A new member has had no chance to reply, and must not make the leader fail its quorum check.
     if (before.size > 0 && !before.has(id)) progress.markActive()
     state.progress.set(id, progress)
-    if (id === state.id) state.own = progress
+    if (id === state.id) state.ownProgress = progress
     else state.followers.push(progress)
   }
-  state.own?.acknowledge(log.writtenIndex)
+  state.ownProgress?.acknowledge(log.writtenIndex)
 }
 
-/** Restarts the election timer with a random timeout. The range is short while the leader's process is known to be gone. */
+/** Restarts the election timer with a random timeout. The range is short while the leader's process is known to have exited. */
 function resetElectionTimer(state: RaftState): void {
-  const ticks = state.goneTicksLeft > 0 ? state.config.goneTicksMax : state.config.electionTicks
+  const ticks = state.leaderGoneTicksLeft > 0 ? state.config.leaderGoneTicksMax : state.config.electionTicks
   state.electionElapsed = 0
-  state.electionTimeout = randomElectionTicks(state.config, ticks, state.isLeaving)
+  state.electionTimeout = randomElectionTicks(state.config, ticks, state.isDemoted)
 }
 
 /** Drops all waiting reads, because the leader that could confirm them has changed. */
@@ -125,22 +125,22 @@ function dropReads(state: RaftState): void {
 function resetRoleState(state: RaftState): void {
   state.votes.clear()
   state.preVotes.clear()
-  state.awaitsSlowVotes = false
+  state.isElectionExtended = false
   state.campaignWhenApplied = false
   state.electionElapsed = 0
   state.heartbeatElapsed = 0
   state.heartbeatDue = false
   if (state.progress.size > 0) state.progress = new Map()
-  state.own = undefined
+  state.ownProgress = undefined
   state.followers = []
   state.transferTarget = undefined
   state.transferElapsed = 0
-  state.membershipIndex = 0
-  state.lostVoter = undefined
+  state.pendingMembershipIndex = 0
+  state.voterWithDataLoss = undefined
   state.hasUnsentCommit = false
   state.uncommittedBytes = 0
   state.acknowledgedIndex = 0
   // These requests time out without a reply, as they would if the forwarded message were lost.
-  state.forwards = []
-  state.forwardBytes = 0
+  state.proposalsToForward = []
+  state.bytesToForward = 0
 }

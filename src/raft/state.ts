@@ -24,7 +24,7 @@ export interface PersistedRaftState {
   /** The last entry that the replica has applied. */
   readonly appliedIndex: Index
   /** Whether the applied entries show that this member was demoted, unlike a learner that awaits promotion. Default false. */
-  readonly isLeaving?: boolean
+  readonly isDemoted?: boolean
 }
 
 /** A follower's pending ReadIndex request. */
@@ -58,12 +58,12 @@ export interface PendingReads {
 
 /**
  * A disagreement with another member about committed entries, which means that a disk lost or changed durable data.
- * - `refused`: this member holds committed entries up to `index`, and the other member leads `term` without them.
- * - `lacking`: the other member holds them, and this member led `term` without them.
+ * - `rejectedLeader`: this member holds committed entries up to `index`, and the other member leads `term` without them.
+ * - `missingEntries`: the other member holds them, and this member led `term` without them.
  * - `twoLeaders`: the other member is a second leader of `term`.
  */
 export interface LogConflict {
-  readonly kind: 'refused' | 'lacking' | 'twoLeaders'
+  readonly kind: 'rejectedLeader' | 'missingEntries' | 'twoLeaders'
   readonly member: MemberId
   readonly term: Term
   readonly index: Index
@@ -81,8 +81,8 @@ export interface RaftState {
   leader: MemberId | undefined
   /** As applied, not as appended. */
   membership: Membership
-  /** This member was permanently demoted. See `isPromotable`. */
-  isLeaving: boolean
+  /** This member was demoted from voter to learner, as the first step of its removal. See `isPromotable`. */
+  isDemoted: boolean
   /** The latest conflict. It is cleared once this member's log matches its leader's, or a follower's, past the conflict. */
   logConflict: LogConflict | undefined
 
@@ -90,8 +90,8 @@ export interface RaftState {
   electionElapsed: number
   /** A follower or candidate starts an election when `electionElapsed` reaches this. */
   electionTimeout: number
-  /** Remaining ticks during which election timeouts are short, because the leader's process is known to be gone. */
-  goneTicksLeft: number
+  /** Remaining ticks during which election timeouts are short, because the leader's process is known to have exited. */
+  leaderGoneTicksLeft: number
   /** Leader: ticks since the last heartbeat. */
   heartbeatElapsed: number
   /** Leader: a heartbeat interval has passed, so the next batch includes heartbeats. */
@@ -101,25 +101,25 @@ export interface RaftState {
   /** The replies to the latest pre-vote. */
   preVotes: Map<MemberId, boolean>
   /** Saving this member's vote was slow. It grants no pre-vote until the extended election timeout has passed. */
-  awaitsSlowVotes: boolean
+  isElectionExtended: boolean
   /** This member received `timeoutNow`, but has to apply a membership change first. */
   campaignWhenApplied: boolean
 
   /** Leader: the progress of all members, itself included. Empty in other roles. */
   progress: Map<MemberId, Progress>
   /** Leader: its own entry in `progress`. */
-  own: Progress | undefined
+  ownProgress: Progress | undefined
   /** Leader: the progress of all other members, in the order of the membership. */
   followers: Progress[]
-  /** Leader: match indexes of voters, a scratch array for counting. */
-  matches: Index[]
+  /** Leader: a reusable array with one number for each voter, for computing what a majority has reached. */
+  quorumScratch: Index[]
   /** Leader: the target of the current leadership transfer. */
   transferTarget: MemberId | undefined
   transferElapsed: number
   /** Leader: no membership change is accepted until this index is applied. */
-  membershipIndex: Index
+  pendingMembershipIndex: Index
   /** Leader: a voter that no longer has entries that it acknowledged to this leader. */
-  lostVoter: MemberId | undefined
+  voterWithDataLoss: MemberId | undefined
   /** Leader: some follower was not sent the commit index in this batch, and should get it soon. */
   hasUnsentCommit: boolean
   /** Leader: bytes of entries beyond the commit index. */
@@ -127,12 +127,12 @@ export interface RaftState {
   /** Follower: the highest index acknowledged to the current leader. 0 after a change of leader. */
   acknowledgedIndex: Index
   /** Follower: proposals to forward to the leader with the next batch. */
-  forwards: Proposal[]
-  forwardBytes: number
+  proposalsToForward: Proposal[]
+  bytesToForward: number
   reads: PendingReads
   /**
-   * The replicated clock in milliseconds: the last value received from a leader, or on a leader its own, with fractions. `stampNow` also
-   * considers the log's timestamps. It never decreases within a term, but a new leader's clock is adopted even if it is behind.
+   * The replicated clock, by which keys expire, in milliseconds: the last value received from a leader, or on a leader its own, with
+   * fractions. It never decreases within a term, but a new leader's clock is adopted even if it is behind.
    */
   clockMs: number
   /** The term of the leader that `clockMs` came from. */
@@ -157,7 +157,7 @@ export interface RaftState {
 
 /** Creates the state of a follower without a leader from the persisted state. */
 export function createState(config: RaftConfig, restored: PersistedRaftState): RaftState {
-  const { hardState, snapshot, isLeaving = false } = restored
+  const { hardState, snapshot, isDemoted = false } = restored
   const log = new RaftLog({
     snapshot,
     entries: restored.entries,
@@ -174,30 +174,30 @@ export function createState(config: RaftConfig, restored: PersistedRaftState): R
     role: 'follower',
     leader: undefined,
     membership: snapshot.membership,
-    isLeaving,
+    isDemoted,
     logConflict: undefined,
     electionElapsed: 0,
-    electionTimeout: randomElectionTicks(config, config.electionTicks, isLeaving),
-    goneTicksLeft: 0,
+    electionTimeout: randomElectionTicks(config, config.electionTicks, isDemoted),
+    leaderGoneTicksLeft: 0,
     heartbeatElapsed: 0,
     heartbeatDue: false,
     votes: new Map(),
     preVotes: new Map(),
-    awaitsSlowVotes: false,
+    isElectionExtended: false,
     campaignWhenApplied: false,
     progress: new Map(),
-    own: undefined,
+    ownProgress: undefined,
     followers: [],
-    matches: [],
+    quorumScratch: [],
     transferTarget: undefined,
     transferElapsed: 0,
-    membershipIndex: 0,
-    lostVoter: undefined,
+    pendingMembershipIndex: 0,
+    voterWithDataLoss: undefined,
     hasUnsentCommit: false,
     uncommittedBytes: 0,
     acknowledgedIndex: 0,
-    forwards: [],
-    forwardBytes: 0,
+    proposalsToForward: [],
+    bytesToForward: 0,
     reads: {
       waiting: [],
       inFlight: [],
@@ -232,12 +232,12 @@ export function randomTicks(config: RaftConfig, n: number): number {
  * Returns a random election timeout in [ticks, 2 · ticks) (Raft paper, 5.2). A demoted member waits two more election timeouts, so that
  * voters campaign first.
  */
-export function randomElectionTicks(config: RaftConfig, ticks: number, isLeaving: boolean): number {
-  return ticks + randomTicks(config, ticks) + (isLeaving ? 2 * config.electionTicks : 0)
+export function randomElectionTicks(config: RaftConfig, ticks: number, isDemoted: boolean): number {
+  return ticks + randomTicks(config, ticks) + (isDemoted ? 2 * config.electionTicks : 0)
 }
 
 /** The replicated clock as entries and heartbeats carry it. Never behind the log. */
-export function stampNow(state: RaftState): number {
+export function currentTimestampMs(state: RaftState): number {
   return Math.floor(Math.max(state.clockMs, state.log.lastStampMs))
 }
 
@@ -246,7 +246,7 @@ export function stampNow(state: RaftState): number {
  * the new leader may have missed the old leader's last updates. The next leader must continue from the clock that stamped the latest
  * entries. A clock that ran ahead of it would expire recent keys early.
  */
-export function followClock(state: RaftState, stampMs: number): void {
+export function adoptLeaderClock(state: RaftState, stampMs: number): void {
   if (stampMs > state.clockMs || state.clockTerm < state.term) state.clockMs = stampMs
   state.clockTerm = state.term
 }
@@ -257,8 +257,8 @@ export function followClock(state: RaftState, stampMs: number): void {
  * once more to inform them (thesis, 4.2.2). A learner that is still joining never campaigns.
  */
 export function isPromotable(state: RaftState): boolean {
-  const { membership, id, snapshot, isLeaving } = state
-  return snapshot === undefined && (isVoter(membership, id) || (isLeaving && isMember(membership, id)))
+  const { membership, id, snapshot, isDemoted } = state
+  return snapshot === undefined && (isVoter(membership, id) || (isDemoted && isMember(membership, id)))
 }
 
 /** Whether a leader is known to have been alive within the election timeout (thesis, 4.2.3 and 9.6). */
@@ -297,7 +297,7 @@ export function changedRoleView(state: RaftState): RoleView | undefined {
 /** Asserts the invariants that hold between steps. Its cost depends only on the number of members. */
 export function checkInvariants(state: RaftState): void {
   const { log } = state
-  log.check()
+  log.checkInvariants()
   assert(state.term >= log.lastTerm, 'no entry is of a later term than this member')
   assert(state.term >= state.checkedTerm, 'the term never decreases')
   assert(log.commitIndex >= state.checkedCommitIndex, 'the commit index never decreases')
@@ -316,7 +316,7 @@ export function checkInvariants(state: RaftState): void {
   )
   if (state.role === 'leader') checkLeader(state)
   else {
-    assert(state.progress.size === 0 && state.own === undefined, 'only a leader has followers')
+    assert(state.progress.size === 0 && state.ownProgress === undefined, 'only a leader has followers')
     assert(state.transferTarget === undefined, 'only a leader hands over')
   }
   state.checkedTerm = state.term
@@ -325,15 +325,15 @@ export function checkInvariants(state: RaftState): void {
 }
 
 function checkLeader(state: RaftState): void {
-  const { log, membership, own } = state
+  const { log, membership, ownProgress } = state
   assert(log.lastTerm === state.term, 'a leader has an entry of its own term')
   assert(state.clockMs >= log.lastStampMs, "a leader's clock is never behind its log")
   assert(
-    own !== undefined && own.matchIndex <= log.writtenIndex,
+    ownProgress !== undefined && ownProgress.matchIndex <= log.writtenIndex,
     'a leader counts what its own disk holds, and no more',
   )
   assert(state.progress.size === membership.voters.length + membership.learners.length, 'a leader knows every member')
   assert(state.followers.length === state.progress.size - 1, 'everybody but the leader follows')
   assert(state.uncommittedBytes >= 0, 'no entry is committed twice')
-  for (const follower of state.followers) follower.check(log.lastIndex)
+  for (const follower of state.followers) follower.checkInvariants(log.lastIndex)
 }

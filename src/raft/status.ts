@@ -1,6 +1,6 @@
 /** A read-only view of the Raft core's state. */
 import type { ProgressState } from './progress.ts'
-import { type RaftState, stampNow } from './state.ts'
+import { currentTimestampMs, type RaftState } from './state.ts'
 import type { Index, MemberId, Membership, Role, Term } from './types.ts'
 
 /** A read-only view for statistics, tests and scripts. */
@@ -16,10 +16,10 @@ export interface RaftStatus {
   readonly lastIndex: Index
   /** The first entry that is still kept; one more than `lastIndex` when none is. */
   readonly firstIndex: Index
-  /** The replicated clock in whole milliseconds. */
+  /** The replicated clock (the cluster's time, by which keys expire) in whole milliseconds. */
   readonly clockMs: number
   readonly membership: Membership
-  /** On a leader every other member; else empty. */
+  /** On a leader, the progress of every other member. Empty in other roles. */
   readonly progress: readonly FollowerStatus[]
 }
 
@@ -47,7 +47,7 @@ export function statusOf(state: RaftState): RaftStatus {
     appliedIndex: state.log.appliedIndex,
     lastIndex: state.log.lastIndex,
     firstIndex: state.log.firstIndex,
-    clockMs: stampNow(state),
+    clockMs: currentTimestampMs(state),
     membership: state.membership,
     progress: state.followers.map((follower) => ({
       id: follower.id,
@@ -55,7 +55,7 @@ export function statusOf(state: RaftState): RaftStatus {
       matchIndex: follower.matchIndex,
       nextIndex: follower.nextIndex,
       recentActive: follower.recentActive,
-      repliedToHeartbeat: !follower.mayRepeat,
+      repliedToHeartbeat: !follower.awaitsHeartbeatReply,
       paused: follower.isPaused,
     })),
   }

@@ -12,7 +12,7 @@ import { holdsLease } from './state.ts'
  * A later term makes any member a follower (Raft paper, 5.1), with two exceptions. A pre-vote concerns a term that may never begin, and a
  * vote request is ignored while the leader is known to be alive (thesis, 4.2.3). Returns whether to dispatch the message.
  */
-export function admitLaterTerm(state: RaftState, message: Message): boolean {
+export function handleLaterTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
     case 'preVote':
       return true
@@ -38,7 +38,7 @@ export function admitLaterTerm(state: RaftState, message: Message): boolean {
  * Handles a message from an earlier term. A request is rejected with the current term, and a reply is ignored. Read requests are valid in
  * any term, but proposals only in their own. Returns whether to dispatch the message.
  */
-export function admitEarlierTerm(state: RaftState, message: Message): boolean {
+export function handleEarlierTerm(state: RaftState, message: Message): boolean {
   switch (message.kind) {
     case 'append':
     case 'heartbeat':

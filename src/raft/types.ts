@@ -30,7 +30,7 @@ export function compareMemberIds(a: MemberId, b: MemberId): number {
   return a.length - b.length || (a < b ? -1 : a > b ? 1 : 0)
 }
 
-/** Asserts that a raw number can be an index, a term or a stamp. */
+/** Asserts that a raw number can be an index, a term or a timestamp. */
 export function assertCount(value: number): void {
   assert(Number.isSafeInteger(value) && value >= 0, 'an index, term or stamp is a safe integer, 0 or more')
 }
@@ -64,8 +64,8 @@ export interface Entry extends Proposal {
   readonly index: Index
   readonly term: Term
   /**
-   * The replicated clock in whole milliseconds when the leader appended the entry.
-   * Never less than the stamp of the entry before it.
+   * The replicated clock (the cluster's time, by which keys expire) when the leader appended the entry, in whole milliseconds. Never less
+   * than the timestamp of the previous entry.
    */
   readonly stampMs: number
 }
@@ -89,7 +89,7 @@ export interface Membership {
 export interface SnapshotMeta {
   readonly index: Index
   readonly term: Term
-  /** Stamp of the entry at `index`, so that the clock never goes back. */
+  /** The timestamp of the entry at `index`, so that the replicated clock never goes back. */
   readonly stampMs: number
   readonly membership: Membership
 }

@@ -21,7 +21,7 @@ export interface MemberIdentity {
 export interface StoredRaftState {
   readonly identity: MemberIdentity
   readonly hardState: HardState
-  /** Where the log starts: everything up to `index` is in the tree only. */
+  /** The compaction point. Entries up to its `index` are no longer in the log, and only the saved state reflects them. */
   readonly logStart: SnapshotMeta
   /** As of the applied index. */
   readonly membership: Membership
@@ -34,14 +34,20 @@ export interface StoredMemberState {
   readonly store: StateMachine
 }
 
-/** The metadata that the log stores beside its entries. A data directory without a state has none of it, or only `application`. */
+/**
+ * The metadata that the log stores beside its entries. The field names are stored on disk. A data directory without a state has none of it,
+ * or only `application`.
+ */
 export interface LogMetadata {
   readonly identity?: MemberIdentity
   readonly hardState?: HardState
   readonly logStart?: SnapshotMeta
-  /** The number of the active saved state (`Staging.finish`). */
+  /** The number of the active saved state (`StagedState.finish`). */
   readonly generation?: number
-  /** The binding table. Absent until this data directory is bound to a member id, and in data from etcd or of format 1 or 2. */
+  /**
+   * The binding table, which binds each member id to one data directory. Absent until this data directory is bound, and in data from etcd
+   * or of data format 1 or 2.
+   */
   readonly roster?: BindingTableData
   /** The `JoinProgress`, kept until this data directory is bound to a member id (`admission/`). */
   readonly application?: object
@@ -49,7 +55,9 @@ export interface LogMetadata {
   readonly isRestored?: true
   /** `--force-new-cluster` has been given at every start since this data directory entered its cluster. */
   readonly isRefounded?: true
-  /** The store index steps of the entries that were applied since the last record with such a list. */
+  /**
+   * How far each entry advanced the store index, for the entries applied since the last record with such a list (`saving/index-steps.ts`).
+   */
   readonly steps?: StepList
 }
 
@@ -62,7 +70,7 @@ export interface LogWrite {
   /** They are contiguous, and replace all entries in the log from the first one's index on. */
   readonly entries?: readonly Entry[]
   /** Discards all earlier entries, because a different state replaces them. */
-  readonly startsAnew?: boolean
+  readonly discardsEarlierEntries?: boolean
 }
 
 export interface Checkpoint extends CheckpointData {
@@ -72,7 +80,7 @@ export interface Checkpoint extends CheckpointData {
 /**
  * A state that is written beside the active one. It becomes active once the log names its generation. Otherwise the next start deletes it.
  */
-export interface Staging extends RowSink {
+export interface StagedState extends RowSink {
   /** Writes `checkpoint` over the rows that were added, and syncs all of it. @returns its generation. */
   finish(checkpoint: Checkpoint): Promise<number>
   /** Abandons this state. */
@@ -102,7 +110,7 @@ export interface Disk {
    */
   checkpoint(checkpoint: Checkpoint): Promise<boolean>
   /** @param keepsHistory The staged state inherits the event history of the active state. */
-  stage(keepsHistory: boolean): Staging
+  stage(keepsHistory: boolean): StagedState
   /** Keeps the events that are on disk now readable until they are released. */
   pinHistory(): PinnedHistory
   /** Sends later writes to new files, so that damaged files are deleted when the log is trimmed. */

@@ -9,15 +9,15 @@ import type { InstallSnapshot } from '../raft/message.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
 import type { Disk } from './disk.ts'
-import type { Loop } from './ports.ts'
+import type { EventLoop } from './ports.ts'
 import type { Replica } from './replica.ts'
 import { readPastEvents } from './requests/past-events.ts'
 import type { PendingCheckpoint } from './saving/checkpoints.ts'
 import {
   type OpenedSnapshot,
-  type OpenState,
-  openState,
-  stageIncoming,
+  openStateView,
+  type StateView,
+  stageIncomingSnapshot,
   toOutgoingSnapshot,
 } from './saving/snapshots.ts'
 
@@ -28,14 +28,14 @@ export interface DriverOptions {
   /** Called once if an iteration fails, because of a disk error or a broken invariant. The process must exit. */
   readonly onFatal: (error: Error) => void
   /** Called when the state is opened for a snapshot or a backup. */
-  readonly opened?: () => void
+  readonly onStateOpened?: () => void
   /** Defaults to the Node.js event loop. */
-  readonly loop?: Loop
+  readonly loop?: EventLoop
 }
 
-const NODE_LOOP: Loop = {
-  next: setImmediate,
-  timer: (ms, callback) => {
+const NODE_LOOP: EventLoop = {
+  nextPass: setImmediate,
+  createTimer: (ms, callback) => {
     let timer: NodeJS.Timeout | undefined
     return () => {
       timer = timer?.refresh() ?? setTimeout(callback, ms)
@@ -50,16 +50,19 @@ const NODE_LOOP: Loop = {
 /** How long the leader delays sending a new commit index if no entries follow. Watchers on followers see events that much later. */
 const COMMIT_BROADCAST_DELAY_MS = 2
 
-/** Event loop passes for which `openState` waits while removed directories are swept. After that, the rest is swept in one step. */
+/**
+ * Event loop passes for which `openStateView` waits while the contents of removed directories are cleaned up (swept). After that, the rest
+ * is swept in one step.
+ */
 const SWEEP_PASSES_MAX = 1000
 
 export class Driver {
   readonly #options: DriverOptions
-  readonly #loop: Loop
+  readonly #loop: EventLoop
   #replica: Replica | undefined
   #stopTicker = (): void => {}
   readonly #setCommitTimer: () => void
-  /** The commit index for which that timer runs; undefined while it does not. */
+  /** The commit index for which the broadcast timer runs; undefined while it is stopped. */
   #unsentCommitIndex: number | undefined
   /** Callbacks that wait for the disk. They are also released when the loop stops or fails. */
   readonly #diskWaiters = new Set<() => void>()
@@ -71,12 +74,12 @@ export class Driver {
   #failed = false
   #loopDone: Promise<void> = Promise.resolve()
   /** The checkpoint write in progress. Never rejects. */
-  #saving: Promise<void> | undefined
+  #checkpointWrite: Promise<void> | undefined
 
   constructor(options: DriverOptions) {
     this.#options = options
     this.#loop = options.loop ?? NODE_LOOP
-    this.#setCommitTimer = this.#loop.timer(COMMIT_BROADCAST_DELAY_MS, this.#broadcastCommit)
+    this.#setCommitTimer = this.#loop.createTimer(COMMIT_BROADCAST_DELAY_MS, this.#broadcastCommit)
   }
 
   /** The replica calls this when it has work. All input that arrives in this event loop pass shares one iteration. */
@@ -84,7 +87,7 @@ export class Driver {
     if (this.#running) this.#wokenWhileRunning = true
     if (this.#scheduled) return
     this.#scheduled = true
-    this.#loop.next(this.#begin)
+    this.#loop.nextPass(this.#onWake)
   }
 
   /**
@@ -111,7 +114,7 @@ export class Driver {
     this.#stopping = true
     this.#stopTicker()
     await this.#loopDone
-    await this.#saving
+    await this.#checkpointWrite
     this.#releaseWaiters()
   }
 
@@ -127,34 +130,34 @@ export class Driver {
    * has ended.
    */
   async openSnapshot(offer: InstallSnapshot): Promise<OpenedSnapshot | undefined> {
-    return toOutgoingSnapshot(await this.openState(), offer)
+    return toOutgoingSnapshot(await this.openStateView(), offer)
   }
 
-  /** The state, at least as new as everything applied when it was called. */
-  async openState(): Promise<OpenState> {
+  /** Opens a point-in-time view of the state, at least as new as everything applied at the time of the call. */
+  async openStateView(): Promise<StateView> {
     const replica = this.#replica
     assert(replica !== undefined, 'a driver is started before it is asked for its state')
-    for (let passes = 0; replica.store.sweeping && passes < SWEEP_PASSES_MAX; passes += 1) await this.#nextPass()
-    this.#options.opened?.()
-    return openState(replica, this.#options.disk, this.#nextPass)
+    for (let passes = 0; replica.store.isSweeping && passes < SWEEP_PASSES_MAX; passes += 1) await this.#nextLoopPass()
+    this.#options.onStateOpened?.()
+    return openStateView(replica, this.#options.disk, this.#nextLoopPass)
   }
 
-  /** See `past-events.ts`. */
+  /** Reads the past events below `index`, newest first. */
   readPastEvents(index: number): AsyncIterable<readonly Event[]> {
     assert(this.#replica !== undefined, 'a driver is started before it is asked for its past')
     return readPastEvents(this.#replica.store, this.#options.disk, index)
   }
 
   /**
-   * Stages a snapshot that is being received and offers it to the core.
+   * Saves an incoming snapshot beside the live state, and offers it to the Raft core.
    *
-   * @returns whether the core took it. Rejects when the stream is damaged or cut short.
+   * @returns Whether the core accepted it. Rejects if the stream is damaged or truncated.
    */
-  async stage(message: InstallSnapshot, chunks: AsyncIterable<Buffer>): Promise<boolean> {
+  async stageSnapshot(message: InstallSnapshot, chunks: AsyncIterable<Buffer>): Promise<boolean> {
     const replica = this.#replica
     if (replica === undefined || this.#stopping) return false
     const { disk, storeOptions } = this.#options
-    return stageIncoming(replica, disk, message, chunks, storeOptions)
+    return stageIncomingSnapshot(replica, disk, message, chunks, storeOptions)
   }
 
   /** Resolves when the replica has completed `request`, or when the loop has stopped or failed. */
@@ -175,27 +178,27 @@ export class Driver {
     for (const done of [...this.#diskWaiters]) done()
   }
 
-  readonly #nextPass = (): Promise<void> => new Promise((resolve) => this.#loop.next(resolve))
+  readonly #nextLoopPass = (): Promise<void> => new Promise((resolve) => this.#loop.nextPass(resolve))
 
   readonly #broadcastCommit = (): void => {
     this.#unsentCommitIndex = undefined
     this.#replica?.broadcastCommit()
   }
 
-  readonly #begin = (): void => {
+  readonly #onWake = (): void => {
     this.#scheduled = false
     if (this.#running) {
-      this.#overlap()
+      this.#workDuringWrite()
       return
     }
     this.#running = true
     this.#loopDone = this.#runIterations()
   }
 
-  #overlap(): void {
+  #workDuringWrite(): void {
     if (this.#stopping || this.#failed) return
     try {
-      if (this.#replica?.overlap() === true) this.#replica.flushResults()
+      if (this.#replica?.workDuringWrite() === true) this.#replica.flushResults()
     } catch (error) {
       this.#fail(error)
     }
@@ -216,13 +219,13 @@ export class Driver {
         replica.flushResults()
         if (write.sync) await writing
         if (this.#failed) break
-        replica.written()
+        replica.markWritten()
         if (write.checkpoint !== undefined) {
           // An earlier checkpoint is still being written only if the disk is far behind (`checkpoints.ts`).
-          if (this.#saving !== undefined) await this.#saving
-          if (!this.#failed) this.#saving = this.#save(write.checkpoint)
+          if (this.#checkpointWrite !== undefined) await this.#checkpointWrite
+          if (!this.#failed) this.#checkpointWrite = this.#saveCheckpoint(write.checkpoint)
         }
-        if (replica.store.sweeping) await this.#nextPass()
+        if (replica.store.isSweeping) await this.#nextLoopPass()
       }
     } catch (error) {
       this.#fail(error)
@@ -231,14 +234,14 @@ export class Driver {
     }
   }
 
-  async #save(checkpoint: PendingCheckpoint): Promise<void> {
+  async #saveCheckpoint(checkpoint: PendingCheckpoint): Promise<void> {
     try {
       checkpoint.onFinished(await this.#options.disk.checkpoint(checkpoint))
       this.wake()
     } catch (error) {
       this.#fail(error)
     }
-    this.#saving = undefined
+    this.#checkpointWrite = undefined
   }
 
   #fail(error: unknown): void {

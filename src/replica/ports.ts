@@ -13,7 +13,7 @@ export interface Transport {
   send(messages: readonly Message[]): void
   /** Sets the members to connect to, with their peer URLs. Streams to other members are closed. Idempotent. */
   setRemotes(remotes: ReadonlyMap<MemberId, readonly string[]>): void
-  /** Starts sending a snapshot of the present state to `to`; ends in `PeerEvents.snapshotSent`. */
+  /** Starts sending a snapshot of the current state to `to`. `PeerEvents.onSnapshotSent` reports the result. */
   sendSnapshot(to: MemberId, message: Message): void
 }
 
@@ -26,33 +26,33 @@ export interface PeerEvents {
    *
    * @param unsent The proposals that were never written to a socket. Proposals lost in transit are not included.
    */
-  unreachable(id: MemberId, unsent: readonly Propose[]): void
+  onUnreachable(id: MemberId, unsent: readonly Propose[]): void
   /** A stream to a member was opened. */
-  connected(): void
+  onConnected(): void
   /** The stream to `id` was closed by the peer and a redial was refused, so its process is no longer listening. */
-  gone(id: MemberId): void
-  /** The snapshot to `id` arrived and was staged there, or did not. */
-  snapshotSent(id: MemberId, ok: boolean): void
+  onPeerGone(id: MemberId): void
+  /** The snapshot transfer to `id` has ended. If `ok`, that member has saved the snapshot. */
+  onSnapshotSent(id: MemberId, ok: boolean): void
 }
 
 /** The replica's source of time. */
 export interface Clock {
   /** Monotonic milliseconds since some moment. Never goes back, does not follow the wall clock. */
   monotonicMs(): number
-  /** Wall time, milliseconds since 1970. Shown to clients, never used to decide. */
+  /** Wall time, milliseconds since 1970. It is only shown to clients, and no decision depends on it. */
   wallMs(): number
   /** For tests: the milliseconds by which TTLs were fast-forwarded since the last call. Absent on a real clock. */
   skippedMs?(): number
   /** The fraction of elapsed time that currently counts toward TTLs, above 0 and up to 1. Defaults to 1. */
-  pace?(): number
+  ttlRate?(): number
 }
 
 /** Schedules callbacks. They never run synchronously within the scheduling call. */
-export interface Loop {
+export interface EventLoop {
   /** Calls `callback` in the next event loop pass, after all input of the current pass has arrived. */
-  next(callback: () => void): void
+  nextPass(callback: () => void): void
   /** Returns a function that starts or restarts a timer. `callback` is called `ms` milliseconds later, or slightly after that. */
-  timer(ms: number, callback: () => void): () => void
+  createTimer(ms: number, callback: () => void): () => void
   /** Calls `callback` every `ms` milliseconds until the returned function is called. Missed calls are not made up for. */
   every(ms: number, callback: () => void): () => void
 }

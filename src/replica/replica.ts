@@ -1,7 +1,7 @@
 /**
  * A running member, which connects the Raft core to the store. It is synchronous and does no I/O; `driver.ts` runs it.
  *
- * One iteration is `poll`, `flushResults` (while the disk writes), then `written`. Inputs may arrive between these calls.
+ * One iteration is `poll`, `flushResults` (while the disk writes), then `markWritten`. Inputs may arrive between these calls.
  */
 
 import assert from 'node:assert'
@@ -21,9 +21,9 @@ import { type DiskWrite, DiskWriteBuilder } from './iteration/disk-write.ts'
 import { ReplicaInbox } from './iteration/inbox.ts'
 import { IterationClock } from './iteration/iteration-clock.ts'
 import { Outbox } from './iteration/outbox.ts'
-import { mayOverlap, type OverlapParts, overlap } from './iteration/overlap.ts'
+import { mayWorkDuringWrite, type OverlapParts, workDuringWrite } from './iteration/overlap.ts'
 import { Expirer } from './leader/expirer.ts'
-import { LeaderDuties } from './leader/leader-duties.ts'
+import { LeaderCommands } from './leader/leader-commands.ts'
 import { LeaderView } from './leader/leader-view.ts'
 import { LearnerPromotion } from './leader/learner-promotion.ts'
 import { successorOf } from './leader/successor.ts'
@@ -56,18 +56,18 @@ export class Replica implements PeerEvents {
   /** The members of the cluster. Callers must only read it. */
   readonly members: ReplicaMembers
   readonly #promotion: LearnerPromotion
-  readonly #duties: LeaderDuties
+  readonly #duties: LeaderCommands
   readonly #conflictAlarm: LogConflictAlarm
   readonly #retention: LogRetention
   readonly #applier: Applier
   readonly #writer: DiskWriteBuilder
   readonly #leader: LeaderView
-  readonly #time: IterationClock
+  readonly #iterationClock: IterationClock
   readonly #flusher = new Flusher()
   readonly #checkpoints: Checkpoints
   readonly #inbox: ReplicaInbox
   readonly #proposer: Proposer
-  readonly #overlap: OverlapParts
+  readonly #overlapParts: OverlapParts
   readonly #store: StateMachine
   #messagesAfterSync: readonly Message[] = []
   #iterationOpen = false
@@ -89,14 +89,14 @@ export class Replica implements PeerEvents {
     this.#scheduleCommitBroadcast = parts.scheduleCommitBroadcast ?? (() => {})
     this.#store = store
     const snapshot = { ...restored.logStart, membership }
-    const isLeaving = store.members.isRemoved(id)
-    this.#raft = new Raft(settings.raft, { hardState, snapshot, entries, appliedIndex, isLeaving })
+    const isDemoted = store.members.isRemoved(id)
+    this.#raft = new Raft(settings.raft, { hardState, snapshot, entries, appliedIndex, isDemoted })
     const waiters = new RequestWaiters(settings.requestsMax, settings.requestBytesMax)
     const retention = new LogRetention(settings.log)
-    for (const entry of entries) if (entry.index <= appliedIndex) retention.applied(entry)
+    for (const entry of entries) if (entry.index <= appliedIndex) retention.recordApplied(entry)
     this.#waiters = waiters
     const changes = this.#changes
-    this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestMsMax })
+    this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestTimeoutMs })
     this.#promotion = new LearnerPromotion({
       roundMs: settings.electionTimeoutMs,
       removalGraceMs: settings.removalGraceMs,
@@ -106,14 +106,14 @@ export class Replica implements PeerEvents {
     this.#retention = retention
     this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index, parts.checkpointCapacity)
     this.#inbox = new ReplicaInbox(settings.inboxMax)
-    this.#proposer = new Proposer(this.#raft, waiters, settings.large)
+    this.#proposer = new Proposer(this.#raft, waiters, settings.largeWrites)
     const expirer = new Expirer()
-    const steps = new IndexSteps()
-    this.#duties = new LeaderDuties({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
-    this.#applier = new Applier({ id, waiters, expirer, retention, members, changes, steps, appliedTerm })
+    const indexSteps = new IndexSteps()
+    this.#duties = new LeaderCommands({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
+    this.#applier = new Applier({ id, waiters, expirer, retention, members, changes, indexSteps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
     this.#writer = new DiskWriteBuilder(
-      { ...saving, members, retention, steps, isDiskShort: parts.isDiskShort },
+      { ...saving, members, retention, indexSteps, isDiskShort: parts.isDiskSpaceLow },
       snapshot.index,
     )
     const { term } = hardState
@@ -125,19 +125,19 @@ export class Replica implements PeerEvents {
       term,
       stats: this.stats,
     })
-    this.#time = new IterationClock({
+    this.#iterationClock = new IterationClock({
       ...{ clock, log, raft: this.#raft, leader: this.#leader },
       ...{
         electionTimeoutMs: settings.electionTimeoutMs,
         electionTicks: settings.raft.electionTicks,
-        diskMsMax: settings.requestMsMax,
+        diskTimeoutMs: settings.requestTimeoutMs,
       },
     })
-    this.#overlap = {
-      ...{ ...saving, time: this.#time, inbox: this.#inbox, outbox: this.#outbox },
+    this.#overlapParts = {
+      ...{ ...saving, iterationClock: this.#iterationClock, inbox: this.#inbox, outbox: this.#outbox },
       ...{ proposer: this.#proposer, applier: this.#applier, leader: this.#leader, log },
     }
-    if (members.isAlone) this.#raft.campaign()
+    if (members.isOnlyVoter) this.#raft.campaign()
   }
 
   // Inputs from clients
@@ -154,7 +154,7 @@ export class Replica implements PeerEvents {
 
   /** Requests a membership change. `done` is called once this member has applied it; see `write`. */
   changeMembers(request: MemberRequest, done: (result: MemberChangeResult) => void): void {
-    if (this.#requests.change(request, done)) this.#wakeUp()
+    if (this.#requests.changeMembers(request, done)) this.#wakeUp()
   }
 
   // Inputs from peers
@@ -162,30 +162,30 @@ export class Replica implements PeerEvents {
   receive(messages: readonly Message[]): void {
     const nowMs = this.#clock.monotonicMs()
     this.#leader.recordPeerContact(nowMs)
-    this.stats.received(messages, nowMs)
+    this.stats.countReceived(messages, nowMs)
     this.stats.messagesDropped += this.#inbox.add(this.members.filterTrusted(messages))
     this.#wakeUp()
   }
 
-  unreachable(id: MemberId, unsent: readonly Propose[] = []): void {
-    this.stats.failed(id)
+  onUnreachable(id: MemberId, unsent: readonly Propose[] = []): void {
+    this.stats.countDropped(id)
     this.#raft.reportUnreachable(id)
     this.#waiters.requeueUnsent(unsent)
   }
 
-  connected(): void {
+  onConnected(): void {
     this.#raft.reportConnected()
     this.#wakeUp()
   }
 
-  gone(id: MemberId): void {
-    if (this.#leader.role.leader === id)
+  onPeerGone(id: MemberId): void {
+    if (this.#leader.roleView.leader === id)
       this.#log.warn({ member: id }, 'the leader is gone: its port refuses connections')
     this.#raft.reportGone(id)
     this.#wakeUp()
   }
 
-  snapshotSent(id: MemberId, ok: boolean): void {
+  onSnapshotSent(id: MemberId, ok: boolean): void {
     this.#raft.reportSnapshot(id, ok)
     this.#wakeUp()
   }
@@ -195,7 +195,7 @@ export class Replica implements PeerEvents {
    *
    * @param done Receives whether the core accepted it. If not, the caller must delete the staged generation.
    */
-  installStaged(message: InstallSnapshot, staged: StagedSnapshot, done: (accepted: boolean) => void): void {
+  offerStagedSnapshot(message: InstallSnapshot, staged: StagedSnapshot, done: (accepted: boolean) => void): void {
     if (this.#requests.isStopped || !this.#inbox.addOffer({ message, staged, done })) done(false)
     else this.#wakeUp()
   }
@@ -209,10 +209,10 @@ export class Replica implements PeerEvents {
   /** Advances logical time by one unit. It is also called while the disk is unresponsive. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
-    this.#inbox.tick(this.#time.ticksUntil(nowMs))
-    this.#time.stepDownIfStalled(nowMs, this.#iterationOpen)
-    this.#waiters.expire(nowMs, (waiter) => this.#leader.timeoutCode(waiter.startedMs))
-    this.#changes.expire(nowMs)
+    this.#inbox.addTicks(this.#iterationClock.ticksUntil(nowMs))
+    this.#iterationClock.stepDownIfStalled(nowMs, this.#iterationOpen)
+    this.#waiters.failTimedOut(nowMs, (waiter) => this.#leader.timeoutCode(waiter.startedMs))
+    this.#changes.failTimedOut(nowMs)
     this.flushResults()
     this.#wakeUp()
   }
@@ -222,20 +222,20 @@ export class Replica implements PeerEvents {
   /**
    * Drains the inbox into the core, applies committed entries and builds this iteration's disk write.
    *
-   * @returns The write, or undefined if there is nothing to do. Call `flushResults` in both cases, and `written` only after a write (even
-   * an empty one).
+   * @returns The write, or undefined if there is nothing to do. Call `flushResults` in both cases, and `markWritten` only after a write
+   * (even an empty one).
    */
   poll(): DiskWrite | undefined {
     assert(!this.#iterationOpen, 'one turn at a time')
-    this.#time.begin(this.members.isAlone)
+    this.#iterationClock.begin(this.members.isOnlyVoter)
     // Ticks and messages both queue up behind a slow write. The messages are read before the last tick checks timeouts, so that their
     // senders do not count as silent.
     const ticks = this.#inbox.takeTicks()
-    if (ticks > 1) this.#raft.wait(ticks - 1)
+    if (ticks > 1) this.#raft.advanceTimers(ticks - 1)
     this.#drainInbox()
     if (ticks > 0) this.#tickRaft()
     this.#propose()
-    if (this.#leader.role.leader !== undefined) this.#proposer.submitReads()
+    if (this.#leader.roleView.leader !== undefined) this.#proposer.submitReads()
     const ready = this.#raft.ready()
     if (this.#raft.hasUnsentCommit) this.#scheduleCommitBroadcast(this.#raft.commitIndex)
     if (ready === undefined) {
@@ -247,8 +247,9 @@ export class Replica implements PeerEvents {
 
     this.#iterationOpen = true
     this.#hasRaftBatch = true
-    this.#outbox.send(ready.messages, this.#time.beganMs)
-    if (ready.roleView !== undefined && this.#leader.change(ready.roleView, this.#time.beganMs)) this.stats.reset()
+    this.#outbox.send(ready.messages, this.#iterationClock.beganMs)
+    if (ready.roleView !== undefined && this.#leader.update(ready.roleView, this.#iterationClock.beganMs))
+      this.stats.reset()
     const generation = ready.snapshot === undefined ? undefined : this.#installSnapshot(ready.snapshot)
     this.#inbox.resolveOffer(false)
     this.#apply(ready)
@@ -257,8 +258,8 @@ export class Replica implements PeerEvents {
   }
 
   /** Continues working while the disk writes (`overlap.ts`). If it returns true, call `flushResults`. */
-  overlap(): boolean {
-    return this.#iterationOpen && overlap(this.#overlap)
+  workDuringWrite(): boolean {
+    return this.#iterationOpen && workDuringWrite(this.#overlapParts)
   }
 
   /** Delivers the available results to the waiting clients. */
@@ -268,23 +269,24 @@ export class Replica implements PeerEvents {
   }
 
   /** The write of the last `poll` is on disk. */
-  written(): void {
+  markWritten(): void {
     assert(this.#iterationOpen, 'written() ends a turn that poll() began')
     this.#iterationOpen = false
-    if (this.#leader.role.role === 'candidate') this.#time.resume()
-    if (this.#time.isSlow && this.#messagesAfterSync.some(isVote)) this.#raft.extendElectionTimeout(this.#inbox.ticks)
-    if (this.#hasRaftBatch) this.#raft.written()
+    if (this.#leader.roleView.role === 'candidate') this.#iterationClock.resetStallTimer()
+    if (this.#iterationClock.isWriteSlow && this.#messagesAfterSync.some(isVote))
+      this.#raft.extendElectionTimeout(this.#inbox.ticks)
+    if (this.#hasRaftBatch) this.#raft.markWritten()
     this.#hasRaftBatch = false
     const messages = this.#messagesAfterSync
     this.#messagesAfterSync = []
-    this.#outbox.send(messages, this.#time.beganMs)
-    this.#flusher.written()
+    this.#outbox.send(messages, this.#iterationClock.beganMs)
+    this.#flusher.markWritten()
   }
 
   // Shutdown
 
   /** Transfers leadership to the most up-to-date follower. Returns whether a transfer is in progress. */
-  handOver(): boolean {
+  transferLeadership(): boolean {
     const successor = successorOf(this.#raft.status())
     if (successor === undefined || !this.#raft.transferLeadership(successor)) return false
     this.#log.info({ to: successor }, 'handing leadership over')
@@ -292,7 +294,7 @@ export class Replica implements PeerEvents {
     return true
   }
 
-  /** Calls `done` when the current binding table and commit index are on disk. */
+  /** Calls `done` when the current commit index and binding table (`membership/binding-table.ts`) are on disk. */
   requestFlush(done: () => void): void {
     this.#flusher.request(done)
     this.#wakeUp()
@@ -316,14 +318,14 @@ export class Replica implements PeerEvents {
   }
 
   get roleView(): RoleView {
-    return this.#leader.role
+    return this.#leader.roleView
   }
 
   get leaderSinceWallMs(): number {
     return this.#leader.sinceWallMs
   }
 
-  get waiting(): number {
+  get pendingRequestCount(): number {
     return this.#waiters.size
   }
 
@@ -344,42 +346,42 @@ export class Replica implements PeerEvents {
     return this.#raft.status()
   }
 
-  /** This member's estimate of the replicated clock. It does not advance while there is no leader. */
+  /** This member's estimate of the replicated clock, by which keys expire. It does not advance while there is no leader. */
   clockNowMs(): number {
     return this.#leader.clockNowMs()
   }
 
   #wakeUp(): void {
-    if (!this.#iterationOpen || mayOverlap(this.#overlap)) this.#wake()
+    if (!this.#iterationOpen || mayWorkDuringWrite(this.#overlapParts)) this.#wake()
   }
 
   #tickRaft(): void {
     this.#raft.tick()
-    this.members.reportRolledBack(this.#raft.lostVoter)
+    this.members.reportRolledBack(this.#raft.voterWithDataLoss)
     this.#conflictAlarm.update(this.#raft.logConflict)
     if (this.members.membership.learners.length > 0) {
       this.#promotion.proposeIfDue(
         this.#raft,
         this.#store.members,
-        this.#time.beganMs,
+        this.#iterationClock.beganMs,
         this.#requests.changeProposer.toProposal,
       )
     }
   }
 
   #drainInbox(): void {
-    const isLeader = this.#leader.role.role === 'leader'
+    const isLeader = this.#leader.roleView.role === 'leader'
     for (const message of this.#inbox.take()) this.#proposer.step(message, isLeader)
     const { offer } = this.#inbox
     if (offer !== undefined) this.#raft.step(offer.message)
-    this.#leader.recordClock(this.#raft.clockMs, this.#time.beganMs)
+    this.#leader.recordClock(this.#raft.clockMs, this.#iterationClock.beganMs)
   }
 
   #propose(): void {
-    const isLeader = this.#leader.role.role === 'leader'
+    const isLeader = this.#leader.roleView.role === 'leader'
     if (isLeader) this.#duties.propose(this.members.membership)
-    this.#changes.propose(this.#raft, this.#time.beganMs, this.#requests.changeProposer)
-    this.#proposer.propose(isLeader, this.#time.beganMs, this.#store.appliedIndex)
+    this.#changes.propose(this.#raft, this.#iterationClock.beganMs, this.#requests.changeProposer)
+    this.#proposer.propose(isLeader, this.#iterationClock.beganMs, this.#store.appliedIndex)
   }
 
   #apply(ready: Ready): void {

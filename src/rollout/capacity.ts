@@ -1,4 +1,7 @@
-/** Computes how many participants of a rollout may be taken out of traffic at once. */
+/**
+ * Computes how many participants (agents) of a rollout may be taken out of traffic at once. A participant's report has `trying` set while
+ * it is being updated.
+ */
 import type { ParticipantReport } from './records.ts'
 
 /** Participants under `muster env` and `muster render` report no `traffic`. They count as serving while they are healthy. */
@@ -12,9 +15,9 @@ export function isServing({ traffic, unhealthy, trying }: ParticipantReport): bo
  */
 export function minServing(participants: readonly ParticipantReport[]): number {
   if (participants.length === 1) return 0
-  return participants.reduce((most, { traffic }) => {
+  return participants.reduce((highest, { traffic }) => {
     const min = Number(traffic?.minHealthy) || 0
-    return Math.max(most, min > 0 && min < 1 ? Math.max(1, Math.floor(min * participants.length)) : min)
+    return Math.max(highest, min > 0 && min < 1 ? Math.max(1, Math.floor(min * participants.length)) : min)
   }, 0)
 }
 

@@ -1,7 +1,8 @@
 /**
- * Derives, key by key, the values that a group has confirmed and refused.
+ * Derives, key by key, the values that a rollout group has confirmed and refused.
  *
- * They are computed from all cohorts, including those whose participants are gone. So there is no second record that could disagree.
+ * A cohort consists of the participants (agents) of a group that follow the same paths, except for the `live` paths, which bypass rollouts.
+ * The values are computed from all cohorts, including those whose participants are gone. So there is no second record that could disagree.
  */
 import { isWithin, mapTree } from '../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'
@@ -33,27 +34,30 @@ export function lastGoodSettings(
 ): VersionSettings {
   const oldestFirst = group.toSorted((a, b) => a.index - b.index)
   const latest = mapPairs(base, (pairs, path) =>
-    oldestFirst.reduce((sofar, cohort) => overlayGoodValues(sofar, path, scope, cohort), pairs),
+    oldestFirst.reduce((merged, cohort) => overlayGoodValues(merged, path, scope, cohort), pairs),
   )
   const own = group.find(({ directory }) => directory === scope.directory)
-  const suspects = own === undefined ? [] : suspectChanges(own, scope, group)
-  if (own === undefined || !containsChanges(latest, scope, suspects)) return latest
+  const refusedChanges = own === undefined ? [] : changesToAvoid(own, scope, group)
+  if (own === undefined || !containsChanges(latest, scope, refusedChanges)) return latest
   // The change works for another release of the program, but this cohort has refused it.
-  const keys = new Set(suspects.map(([key]) => key))
+  const keys = new Set(refusedChanges.map(([key]) => key))
   return mapPairs(latest, (pairs, path) => [
     ...pairs.filter(([key]) => !keys.has(key)),
     ...(own.good.values.get(path) ?? []).filter(([key]) => keys.has(key)),
   ])
 }
 
-/** The refusals whose change these settings still contain. A refusal from another cohort names that cohort in its field `lane`. */
+/**
+ * The refusals whose change these settings still contain. A refusal from another cohort has that cohort's directory in the stored field
+ * `lane`, and no `judge` (the participant that must retest the change).
+ */
 export function refusalsOf(
   settings: VersionSettings,
   scope: CohortScope,
   group: readonly CohortResult[],
 ): readonly VersionRefusal[] {
   return group.flatMap((cohort) => {
-    if (cohort.refused === undefined || !containsChanges(settings, scope, suspectChanges(cohort, scope, group)))
+    if (cohort.refused === undefined || !containsChanges(settings, scope, changesToAvoid(cohort, scope, group)))
       return []
     const { refusal } = cohort.refused
     return cohort.directory === scope.directory ? refusal : { ...refusal, judge: undefined, lane: cohort.directory }
@@ -80,7 +84,10 @@ export function subtractChanges(some: KeyChanges, others: KeyChanges): KeyChange
   return some.filter(([key, value]) => !values.has(key) || values.get(key) !== value)
 }
 
-/** Shape keys count only if nothing else differs, since every new key changes a shape. */
+/**
+ * Shape keys, which record the lists, order and types of a document, count only if nothing else differs, since every new key changes a
+ * shape.
+ */
 export function changesBetween(before: VersionSettings, after: VersionSettings): KeyChanges {
   const [old, now] = [byKey(before), byKey(after)]
   const keys = [...new Set([...old.keys(), ...now.keys()])].filter((key) => old.get(key) !== now.get(key))
@@ -88,19 +95,21 @@ export function changesBetween(before: VersionSettings, after: VersionSettings):
 }
 
 /** The part of a cohort's refused change that the requesting cohort must avoid. */
-function suspectChanges(cohort: CohortResult, requester: CohortScope, group: readonly CohortResult[]): KeyChanges {
+function changesToAvoid(cohort: CohortResult, requester: CohortScope, group: readonly CohortResult[]): KeyChanges {
   if (cohort.refused === undefined) return []
   const { settings, refusal } = cohort.refused
   const changes = changesBetween(cohort.good, settings)
   const later = group
     .filter(({ index }) => index > cohort.index)
     .map((other) => ({ ...other, values: byKey(other.good) }))
-  const unproven = changes.filter(
+  const unconfirmed = changes.filter(
     ([key, value]) => !later.some((other) => follows(other, key) && other.values.get(key) === value),
   )
-  if (cohort.directory === requester.directory) return unproven.length > 0 ? unproven : changes
+  if (cohort.directory === requester.directory) return unconfirmed.length > 0 ? unconfirmed : changes
   // A cohort without participants does not notice that a value was replaced.
-  return unproven.filter(([key]) => !later.some((other) => follows(other, key) && other.index > refusal.version.index))
+  return unconfirmed.filter(
+    ([key]) => !later.some((other) => follows(other, key) && other.index > refusal.version.index),
+  )
 }
 
 function overlayGoodValues(base: KeyValuePairs, path: string, scope: CohortScope, cohort: CohortResult): KeyValuePairs {

@@ -1,16 +1,21 @@
 /**
- * Decides the next transaction of a rollout from a view of its cohort.
+ * Decides the next transaction of a rollout from a view of its cohort: the participants (agents) of a group that follow the same paths. A
+ * round is one attempt to bring the target version to all of them.
  *
  * The view may be stale, and two participants may both believe that they are the coordinator. So each transaction is conditional on the
  * `state` key being unchanged, and every decision of a coordinator writes that key.
+ *
+ * Some stored fields have older names: `copy` is the participant that failed, `lane` another cohort in which it failed, `judge` the
+ * participant that must retest the change, `earlier` the failure of an earlier round, `rollCall` the id of a liveness check, and
+ * `hasMissed` records a slot offered to a dead participant.
  */
 
 import { causesDowntime } from './capacity.ts'
 import { busyCount, isUnhealthy, queueOf, type UpdateQueue } from './queue.ts'
 import {
   type Cohort,
+  cohortKeysOf,
   isConfirmed,
-  keysOf,
   NO_ROUND,
   type ParticipantReport,
   RECORD_TTL_SECONDS,
@@ -51,9 +56,9 @@ export function isNewerThanTarget({ state, stateIndex }: Cohort, { id, index }: 
 export function beginRound(
   cohort: Cohort,
   { paths, live, good, target }: Omit<RolloutState, 'round'>,
-  more: Partial<RolloutState> = {},
+  extra: Partial<RolloutState> = {},
 ): RolloutTxn {
-  return writeState(cohort, { paths, live, good, target, round: nextRound(cohort, target), ...more })
+  return writeState(cohort, { paths, live, good, target, round: nextRound(cohort, target), ...extra })
 }
 
 /** Starts a new round for the same target. It clears the refusal, but records in `since` that an earlier change is the first suspect. */
@@ -98,17 +103,17 @@ export function coordinatorStep(
   if (failure !== undefined) {
     // If no program works, a refused version can do no more harm, and may be the fix.
     const earlier = { ...(refusalIn(cohort) ?? failure), judge: undefined }
-    return queue.isDown && queue.next.length > 0
+    return queue.isAllDown && queue.next.length > 0
       ? beginRound(cohort, state, { earlier, hasMissed: state.hasMissed })
       : undefined
   }
-  if (queue.isSuspect && queue.next.length === 0) return writeState(cohort, { ...state, failure: state.earlier })
+  if (queue.hasRefusedChange && queue.next.length === 0) return writeState(cohort, { ...state, failure: state.earlier })
   // The report of a killed participant remains until its TTL expires. So the rollout waits until every participant that has passed its
   // trial has responded to a liveness check (`rollCall`).
   if (slots.size > 0 && state.rollCall === undefined)
     return writeState(cohort, { ...state, rollCall: cohort.stateIndex })
   if ([...slots.values()].some(({ passed }) => passed !== state.rollCall)) return undefined
-  if (inGracePeriod === true && queue.hasStarting && !queue.isDown) return undefined
+  if (inGracePeriod === true && queue.hasStartingParticipant && !queue.isAllDown) return undefined
   if (queue.isComplete && !isConfirmed(state))
     return writeState(cohort, { ...state, good: state.target, earlier: undefined })
   return offerSlots(cohort, state, queue, others, batchFraction)
@@ -125,7 +130,7 @@ function withdrawSlots(cohort: Cohort, state: RolloutState): RolloutTxn | undefi
   const deletes = obsolete.slice(0, SLOTS_MAX).map(
     ([id, slot]): RolloutWrite => ({
       action: 'delete',
-      key: keysOf(directory).slot(id),
+      key: cohortKeysOf(directory).slot(id),
       prevValue: JSON.stringify(slot),
     }),
   )
@@ -147,16 +152,18 @@ function offerSlots(
   const isCanaryDone =
     queue.hasCanaryPassed || others.some((other) => (other.state?.good.index ?? 0) >= (target.change ?? target).index)
   const hasCanaryElsewhere = others.some(({ slots, reports }) => [...slots.keys()].some((id) => reports.has(id)))
-  if (!isCanaryDone && hasCanaryElsewhere && !queue.isDown) return undefined
+  if (!isCanaryDone && hasCanaryElsewhere && !queue.isAllDown) return undefined
   const budget = others.reduce(
     (left, other) => left - busyCount(other),
     Math.max(1, Math.floor(batchFraction * queue.participants.length)),
   )
   const count = Math.min(budget, queue.hasCanaryPassed ? SLOTS_MAX : 1)
-  const gap = causesDowntime(queue.participants) && ({ hasGap: true } as const)
+  const downtimeFlag = causesDowntime(queue.participants) && ({ hasGap: true } as const)
   const offers = queue.next
     .filter(([, { unhealthy }], at) => at < count || (at < SLOTS_MAX && unhealthy !== undefined && isConfirmed(state)))
-    .map(([id, { name }]) => put(keysOf(cohort.directory).slot(id), { round, name, isTaken: false, ...gap }))
+    .map(([id, { name }]) =>
+      put(cohortKeysOf(cohort.directory).slot(id), { round, name, isTaken: false, ...downtimeFlag }),
+    )
   if (offers.length === 0) return undefined
   return combineTxns([
     writeState(cohort, { ...state, rollCall: undefined }, offers),
@@ -214,7 +221,7 @@ export type ParticipantStep =
   /** Write the transaction and the report together. If that succeeds and `version` is set, try that version. */
   | {
       readonly kind: 'write'
-      readonly decision: RolloutTxn
+      readonly txn: RolloutTxn
       readonly report: ParticipantReport
       readonly version?: string
       readonly hasGap?: true | undefined
@@ -233,21 +240,21 @@ export function participantStep(
 ): ParticipantStep | undefined {
   const { state } = cohort
   if (state === undefined) return undefined
-  const { name, runs, trying, refused } = report
+  const { name, runs: runningVersion, trying, refused } = report
   if (refused !== undefined && isRoundActive(state, refused.round)) {
     const failure = { copy: name, reason: refused.reason, judge: refused.isInTrial === true ? id : undefined }
-    return { kind: 'write', report, decision: writeState(cohort, { ...state, failure }) }
+    return { kind: 'write', report, txn: writeState(cohort, { ...state, failure }) }
   }
   if (trying !== undefined && trying !== NO_ROUND && !isRoundActive(state, trying)) return { kind: 'abort' }
   const slot = cohort.slots.get(id)
   if (!isRoundActive(state, slot?.round ?? state.round)) return undefined
-  const key = keysOf(cohort.directory).slot(id)
+  const key = cohortKeysOf(cohort.directory).slot(id)
   const ifSlotUnchanged = slot && { prevValue: JSON.stringify(slot) }
   const write = (change: RolloutWrite) =>
-    ({ kind: 'write', report, decision: ifStateUnchanged(cohort, [{ ...change, ...ifSlotUnchanged }]) }) as const
+    ({ kind: 'write', report, txn: ifStateUnchanged(cohort, [{ ...change, ...ifSlotUnchanged }]) }) as const
   // A participant that runs an unconfirmed target holds a slot, so that the coordinator notices if it dies.
   if (
-    runs === state.target.id &&
+    runningVersion === state.target.id &&
     !isConfirmed(state) &&
     (slot !== undefined || (isOnTrial && state.earlier === undefined))
   ) {
@@ -256,7 +263,7 @@ export function participantStep(
     return write(put(key, { round: state.round, name, isTaken: true, passed }))
   }
   if (slot === undefined || trying !== undefined || (slot.passed !== undefined && isConfirmed(state))) return undefined
-  if (runs === state.target.id || slot.isTaken) return write({ action: 'delete', key })
+  if (runningVersion === state.target.id || slot.isTaken) return write({ action: 'delete', key })
   return {
     ...write(put(key, { ...slot, isTaken: true })),
     report: { ...report, trying: slot.round, refused: undefined },
@@ -265,19 +272,19 @@ export function participantStep(
   }
 }
 
-export function combineTxns(decisions: readonly RolloutTxn[]): RolloutTxn {
+export function combineTxns(txns: readonly RolloutTxn[]): RolloutTxn {
   return {
-    conditions: decisions.flatMap(({ conditions }) => conditions),
-    changes: decisions.flatMap(({ changes }) => changes),
+    conditions: txns.flatMap(({ conditions }) => conditions),
+    changes: txns.flatMap(({ changes }) => changes),
   }
 }
 
-export function writeState(cohort: Cohort, state: RolloutState, more: readonly RolloutWrite[] = []): RolloutTxn {
-  return ifStateUnchanged(cohort, [put(keysOf(cohort.directory).state, state), ...more])
+export function writeState(cohort: Cohort, state: RolloutState, extra: readonly RolloutWrite[] = []): RolloutTxn {
+  return ifStateUnchanged(cohort, [put(cohortKeysOf(cohort.directory).state, state), ...extra])
 }
 
 export function ifStateUnchanged({ directory, stateIndex }: Cohort, changes: readonly RolloutWrite[]): RolloutTxn {
-  const key = keysOf(directory).state
+  const key = cohortKeysOf(directory).state
   return { conditions: [stateIndex === 0 ? { key, prevExist: false } : { key, prevIndex: stateIndex }], changes }
 }
 

@@ -1,7 +1,12 @@
-/** Determines the outcome of one change in one group, for the pipeline that made the change. */
+/**
+ * Determines the outcome of one change in one rollout group, for the deployment pipeline that made the change.
+ *
+ * A cohort consists of the participants (agents) of a group that follow the same paths. In a failure, the stored field `copy` names the
+ * participant.
+ */
 import { failureIn, refusalIn, type VersionRefusal } from './decide.ts'
 import { isHealthy, isUnhealthy } from './queue.ts'
-import { type Cohort, isConfirmed, type RolloutFailure, SEEN } from './records.ts'
+import { type Cohort, isConfirmed, type RolloutFailure, SEEN_SENTINEL } from './records.ts'
 import { NONE_HEALTHY, statusOf } from './status.ts'
 
 /** The store indexes of the first and last write of a change. */
@@ -12,7 +17,7 @@ export interface IndexRange {
 
 export type GroupOutcome =
   | { readonly kind: 'done' }
-  | { readonly kind: 'deserted' }
+  | { readonly kind: 'noParticipants' }
   /** `failed`: a participant has refused this change. `blocked`: something else keeps the change from reaching the participants. */
   | { readonly kind: 'failed' | 'blocked'; readonly failure: RolloutFailure }
 
@@ -34,25 +39,25 @@ export function outcomeIn(cohorts: readonly Cohort[], range: IndexRange | undefi
   const outcomes = cohorts
     .filter(({ reports }) => reports.size > 0)
     .map((cohort) => outcomeOf(cohort, range?.first ?? cohort.state?.target.index ?? 0))
-  if (outcomes.length === 0) return { kind: 'deserted' }
+  if (outcomes.length === 0) return { kind: 'noParticipants' }
   return outcomes.every((one) => one?.kind === 'done')
     ? { kind: 'done' }
     : outcomes.find((one) => one?.kind === 'blocked')
 }
 
-export function hasSeen({ seen, state }: Cohort, index: number): boolean {
-  return Math.max(seen, state?.target.index ?? 0) >= index
+export function hasReadUpTo({ seenIndex, state }: Cohort, index: number): boolean {
+  return Math.max(seenIndex, state?.target.index ?? 0) >= index
 }
 
 function outcomeOf(cohort: Cohort, first: number): GroupOutcome | undefined {
   const { state } = cohort
   const { failure } = statusOf(cohort) ?? {}
   if (state === undefined) return undefined
-  if (failure !== undefined && cohort.seen === SEEN.full) return { kind: 'blocked', failure }
-  if (!hasSeen(cohort, first)) return undefined
+  if (failure !== undefined && cohort.seenIndex === SEEN_SENTINEL.full) return { kind: 'blocked', failure }
+  if (!hasReadUpTo(cohort, first)) return undefined
   const { good, target } = state
   const participants = [...cohort.reports.values()].filter(({ runs }) => runs !== undefined)
-  const isEverywhere =
+  const isOnAllParticipants =
     (isConfirmed(state) || good.index >= first) &&
     participants.every(
       ({ runs, trying }) =>
@@ -60,9 +65,9 @@ function outcomeOf(cohort: Cohort, first: number): GroupOutcome | undefined {
         (trying === undefined || (trying === state.round && !isConfirmed(state))),
     )
   const failing = participants.find(({ problem }) => problem !== undefined)
-  if (isEverywhere && failing !== undefined)
+  if (isOnAllParticipants && failing !== undefined)
     return { kind: 'blocked', failure: { copy: failing.name, reason: failing.problem ?? '' } }
-  if (isEverywhere && participants.some(isHealthy)) return { kind: 'done' }
+  if (isOnAllParticipants && participants.some(isHealthy)) return { kind: 'done' }
   if (failure !== undefined) return { kind: 'blocked', failure }
   const tried = participants.find(({ runs, abstains }) => runs === target.id || abstains === target.id)
   if (tried === undefined || !participants.every(isUnhealthy)) return undefined

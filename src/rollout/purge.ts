@@ -1,5 +1,6 @@
 /**
- * Removes the old values of a purged key from the versions that a cohort has stored.
+ * Removes the old values of a purged key from the versions that a cohort has stored. A cohort consists of the participants (agents) of a
+ * rollout group that follow the same paths.
  *
  * Otherwise a purged secret would return to the history when its version is deleted.
  *
@@ -19,8 +20,8 @@ import {
   refusalIn,
   versionsOf,
 } from './decide.ts'
-import { hasSeen } from './outcome.ts'
-import { type Cohort, keysOf, REPORT_TTL_SECONDS, type RolloutFailure, type Version } from './records.ts'
+import { hasReadUpTo } from './outcome.ts'
+import { type Cohort, cohortKeysOf, REPORT_TTL_SECONDS, type RolloutFailure, type Version } from './records.ts'
 import { loadSettings, mapPairs, settingsToWrites, type VersionSettings } from './settings.ts'
 
 export interface PurgedKey {
@@ -31,35 +32,36 @@ export interface PurgedKey {
 
 /**
  * @param stored All keys that hold versions of this cohort.
- * @returns the transaction, or `needed` if the group has refused the current value, so that its participants can start only with the old
- * one.
+ * @returns the transaction, or `oldValueNeeded` if the group has refused the current value, so that its participants can start only with
+ * the old one.
  */
 export function purgeCohort(
   cohort: Cohort,
   stored: ReadonlyMap<string, string>,
   purged: PurgedKey,
-): RolloutTxn | 'needed' {
+): RolloutTxn | 'oldValueNeeded' {
   const { directory, state } = cohort
   const target = state && loadSettings(stored, directory, state.target.id)
   const newest = new Map([...(target?.values.values() ?? [])].flat())
-  const presentValue = (key: string): string | undefined =>
-    hasSeen(cohort, purged.indexOf(key) ?? Number.POSITIVE_INFINITY) ? newest.get(key) : undefined
+  const currentValue = (key: string): string | undefined =>
+    hasReadUpTo(cohort, purged.indexOf(key) ?? Number.POSITIVE_INFINITY) ? newest.get(key) : undefined
   const versions = new Map(
     versionsOf(cohort)
       .flatMap((id) => loadSettings(stored, directory, id) ?? [])
-      .map((old) => [old.id, { old, clean: withoutOldValues(old, purged.key, presentValue) }]),
+      .map((old) => [old.id, { old, clean: withoutOldValues(old, purged.key, currentValue) }]),
   )
   const kept = [...versions.values()]
     .filter(({ old, clean }) => old.id === clean.id)
-    .map(({ old }) => keysOf(directory).values(old.id))
+    .map(({ old }) => cohortKeysOf(directory).values(old.id))
   const deletes = [...stored.keys()]
     .filter((key) => !kept.some((one) => key.startsWith(one)))
     .map((key): RolloutWrite => ({ action: 'delete', key }))
   if (state === undefined || kept.length === versions.size) return ifStateUnchanged(cohort, deletes)
   const failure = failureIn(cohort)
   const [good, refused] = [state.good, refusalIn(cohort)?.version ?? state.target].map(({ id }) => versions.get(id))
-  const suspects = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
-  if (good !== undefined && changesOverlap(suspects, changesBetween(good.old, good.clean))) return 'needed'
+  const refusedChanges = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
+  if (good !== undefined && changesOverlap(refusedChanges, changesBetween(good.old, good.clean)))
+    return 'oldValueNeeded'
   const withNewId = (version: Version): Version => ({
     ...version,
     id: versions.get(version.id)?.clean.id ?? version.id,
@@ -67,7 +69,7 @@ export function purgeCohort(
   // Agents before 2.0.0 may quote the value after the colon of a reason.
   const redactFailure = (one: RolloutFailure | undefined): RolloutFailure | undefined =>
     one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && withNewId(one.version) }
-  const clearsRefusal = suspects.some(([key, value]) => isWithin(purged.key, key) && presentValue(key) !== value)
+  const clearsRefusal = refusedChanges.some(([key, value]) => isWithin(purged.key, key) && currentValue(key) !== value)
   const next = { ...state, good: withNewId(state.good), target: withNewId(state.target) }
   const { conditions, changes } = beginRound(
     cohort,
@@ -85,11 +87,11 @@ export function purgeCohort(
 function withoutOldValues(
   settings: VersionSettings,
   top: string,
-  presentValue: (key: string) => string | undefined,
+  currentValue: (key: string) => string | undefined,
 ): VersionSettings {
   return mapPairs(settings, (pairs) =>
     pairs.flatMap(([key, old]) => {
-      const value = isWithin(top, key) && !isShapeKey(key) ? presentValue(key) : old
+      const value = isWithin(top, key) && !isShapeKey(key) ? currentValue(key) : old
       return value === undefined ? [] : [[key, value] as const]
     }),
   )
@@ -104,7 +106,7 @@ function withoutRefusals({ directory, reports }: Cohort): readonly RolloutWrite[
     .filter(([, { refused }]) => refused !== undefined)
     .map(([id, report]) => ({
       action: 'set',
-      key: keysOf(directory).report(id),
+      key: cohortKeysOf(directory).report(id),
       value: JSON.stringify({ ...report, refused: undefined }),
       ttl: REPORT_TTL_SECONDS,
     }))

@@ -1,6 +1,9 @@
 /**
- * Chooses the participants to update next, starting with the canary. Only a participant that worked before can show that a change is bad,
- * so unhealthy participants neither become the canary nor delay the others.
+ * Chooses the participants (agents) of a rollout to update next, starting with the canary. A cohort consists of the participants that
+ * follow the same paths.
+ *
+ * Only a participant that worked before can show that a change is bad, so unhealthy participants neither become the canary nor delay the
+ * others.
  */
 import { safeToUpdate } from './capacity.ts'
 import { type Cohort, isConfirmed, type ParticipantReport, type RolloutState } from './records.ts'
@@ -16,13 +19,16 @@ export interface UpdateQueue {
   readonly hasCanaryPassed: boolean
   /** The target works on all healthy participants. */
   readonly isComplete: boolean
-  /** The target contains a refused change, and has not passed any trial since. */
-  readonly isSuspect: boolean
+  /**
+   * The target contains a refused change, and has not passed any trial since. Of the healthy participants, only the one that refused it
+   * (stored as `judge`) may try it.
+   */
+  readonly hasRefusedChange: boolean
   /** No program of the cohort works. */
-  readonly isDown: boolean
+  readonly isAllDown: boolean
   /** Healthy participants are waiting, but none can be taken out of traffic. */
   readonly lacksCapacity: boolean
-  readonly hasStarting: boolean
+  readonly hasStartingParticipant: boolean
 }
 
 export function isUnhealthy({ unhealthy, problem }: ParticipantReport): boolean {
@@ -35,24 +41,27 @@ export function isHealthy(report: ParticipantReport): boolean {
 
 export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): UpdateQueue {
   const { target, earlier, isAccepted = false } = state
-  const own = startedParticipants(cohort)
+  const cohortParticipants = startedParticipants(cohort)
   const participants = [cohort, ...others].flatMap(startedParticipants).map(([, report]) => report)
-  const waiting = own.filter(([, { runs }]) => runs !== target.id)
-  // If participants keep dying, the one that reported last is the most likely to be alive.
+  const waiting = cohortParticipants.filter(([, { runs }]) => runs !== target.id)
+  // `hasMissed`: a slot was offered to a dead participant. If participants keep dying, the one that reported last is the most likely to be
+  // alive.
   if (state.hasMissed === true) waiting.reverse()
   else waiting.sort(([, a], [, b]) => byName(a, b))
-  const isSuspect = earlier !== undefined && [...cohort.slots.values()].every(({ passed }) => passed === undefined)
-  const isDown = areAllDown(own.map(([, report]) => report))
-  const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!isSuspect || id === earlier?.judge))
+  const hasRefusedChange =
+    earlier !== undefined && [...cohort.slots.values()].every(({ passed }) => passed === undefined)
+  const isAllDown = areAllDown(cohortParticipants.map(([, report]) => report))
+  const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!hasRefusedChange || id === earlier?.judge))
   const unhealthy = waiting.filter(
     ([, report]) =>
-      isUnhealthy(report) && (isConfirmed(state) || report.abstains !== target.id) && (!isSuspect || isDown),
+      isUnhealthy(report) && (isConfirmed(state) || report.abstains !== target.id) && (!hasRefusedChange || isAllDown),
   )
-  const canSpare = safeToUpdate(healthy, participants).length > 0
+  const hasSpareCapacity = safeToUpdate(healthy, participants).length > 0
   // Unhealthy participants try a change only when no healthy one can, in case the change is their fix.
-  const eligible = isConfirmed(state) ? [...unhealthy, ...healthy] : canSpare ? healthy : unhealthy
+  const eligible = isConfirmed(state) ? [...unhealthy, ...healthy] : hasSpareCapacity ? healthy : unhealthy
   const hasCanaryPassed =
-    isAccepted || (!isSuspect && own.some(([, report]) => report.runs === target.id && isHealthy(report)))
+    isAccepted ||
+    (!hasRefusedChange && cohortParticipants.some(([, report]) => report.runs === target.id && isHealthy(report)))
   // In a crash loop, most participants that have reported a failure are dead by now.
   const starting = waiting.filter(
     ([, one]) => one.isStarting === true && !isUnhealthy(one) && one.abstains !== target.id,
@@ -61,13 +70,13 @@ export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Co
     participants,
     next: isAccepted
       ? waiting
-      : [...(isDown && state.hasMissed ? starting : []), ...safeToUpdate(eligible, participants)],
+      : [...(isAllDown && state.hasMissed ? starting : []), ...safeToUpdate(eligible, participants)],
     hasCanaryPassed,
     isComplete: hasCanaryPassed && healthy.length === 0,
-    isSuspect,
-    isDown,
-    lacksCapacity: !isAccepted && healthy.length > 0 && !canSpare,
-    hasStarting: waiting.some(([, { isStarting }]) => isStarting),
+    hasRefusedChange,
+    isAllDown,
+    lacksCapacity: !isAccepted && healthy.length > 0 && !hasSpareCapacity,
+    hasStartingParticipant: waiting.some(([, { isStarting }]) => isStarting),
   }
 }
 

@@ -21,8 +21,11 @@ export const REPORT_TTL_SECONDS = 15
 export const REASON_CHARS_MAX = 500
 /** The round number of a participant that starts with a version that no coordinator has announced yet. */
 export const NO_ROUND = 0
-/** Special values of `seen`. `behind`: the keys differ from the target. `full`: the store is too full for the next step. */
-export const SEEN = { behind: -1, full: -2 } as const
+/**
+ * Special values of the key `seen`, in place of a store index. `behind`: the keys differ from the target. `full`: the store is too full for
+ * the next step.
+ */
+export const SEEN_SENTINEL = { behind: -1, full: -2 } as const
 
 /** The configuration of a group at one moment. */
 export interface Version {
@@ -136,9 +139,9 @@ export interface Cohort {
   /** The `modifiedIndex` of the `state` key, or 0 if it does not exist. */
   readonly stateIndex: number
   /** The id of the coordinator: the participant that assigns update slots. */
-  readonly lead: string | undefined
-  /** The state reflects the configuration up to this store index. See also `SEEN`. */
-  readonly seen: number
+  readonly coordinatorId: string | undefined
+  /** The state reflects the configuration up to this store index. Stored in the key `seen`. See also `SEEN_SENTINEL`. */
+  readonly seenIndex: number
   /** By participant id, in the order in which they were last written. */
   readonly reports: ReadonlyMap<string, ParticipantReport>
   readonly slots: ReadonlyMap<string, UpdateSlot>
@@ -150,10 +153,10 @@ export interface CohortKey {
   readonly modifiedIndex: number
 }
 
-export function keysOf(directory: string) {
+export function cohortKeysOf(directory: string) {
   return {
     state: `${directory}/state`,
-    lead: `${directory}/lead`,
+    coordinator: `${directory}/lead`,
     seen: `${directory}/seen`,
     report: (id: string): string => `${directory}/copies/${id}`,
     slot: (id: string): string => `${directory}/turns/${id}`,
@@ -195,24 +198,24 @@ export function parseCohorts(keys: readonly CohortKey[]): readonly Cohort[] {
 
 export function parseCohort(directory: string, keys: Iterable<CohortKey>): Cohort {
   const [reports, slots] = [new Map<string, ParticipantReport>(), new Map<string, UpdateSlot>()]
-  const single = new Map<string, CohortKey>()
+  const singletonKeys = new Map<string, CohortKey>()
   for (const key of [...keys].sort((a, b) => a.modifiedIndex - b.modifiedIndex)) {
     const [kind = '', id] = key.path.slice(directory.length + 1).split('/')
     const record = id === undefined ? undefined : tryParseJson<ParticipantReport & UpdateSlot>(key.value)
-    if (id === undefined) single.set(kind, key)
+    if (id === undefined) singletonKeys.set(kind, key)
     else if (typeof record?.name !== 'string') continue
     else if (kind === 'copies') reports.set(id, record)
     else if (kind === 'turns') slots.set(id, record)
   }
-  const state = tryParseJson<RolloutState>(single.get('state')?.value ?? '')
+  const state = tryParseJson<RolloutState>(singletonKeys.get('state')?.value ?? '')
   const isValid =
     state?.good?.id !== undefined && state.target?.id !== undefined && [state.paths, state.live].every(Array.isArray)
   return {
     directory,
     state: isValid ? state : undefined,
-    stateIndex: single.get('state')?.modifiedIndex ?? 0,
-    lead: single.get('lead')?.value,
-    seen: Number(single.get('seen')?.value ?? 0),
+    stateIndex: singletonKeys.get('state')?.modifiedIndex ?? 0,
+    coordinatorId: singletonKeys.get('lead')?.value,
+    seenIndex: Number(singletonKeys.get('seen')?.value ?? 0),
     reports,
     slots,
   }

@@ -1,7 +1,7 @@
-/** The keys and values of one version, and how they are stored. */
+/** The keys and values of one version of a rollout group's configuration, and how they are stored. */
 import { createHash } from 'node:crypto'
 import type { RolloutWrite } from './decide.ts'
-import { keysOf, RECORD_TTL_SECONDS } from './records.ts'
+import { cohortKeysOf, RECORD_TTL_SECONDS } from './records.ts'
 
 const ID_CHARS = 32
 
@@ -58,5 +58,5 @@ export function loadSettings(
 }
 
 function partKey(directory: string, id: string, at: number): string {
-  return keysOf(directory).values(at === 0 ? id : `${id}.${at}`)
+  return cohortKeysOf(directory).values(at === 0 ? id : `${id}.${at}`)
 }

@@ -1,4 +1,7 @@
-/** The status of a cohort, as `muster rollout status` and the console show it. Their output calls a participant a "copy". */
+/**
+ * The status of a cohort (the participants of a rollout group that follow the same paths), as `muster rollout status` and the console show
+ * it. Their output calls a participant a "copy".
+ */
 import { causesDowntime, DOWNTIME_WARNING, isServing, minServing } from './capacity.ts'
 import { failureIn } from './decide.ts'
 import { busyCount, byName, isUnhealthy, queueOf } from './queue.ts'
@@ -10,7 +13,7 @@ import {
   type ParticipantReport,
   type RolloutFailure,
   type RolloutState,
-  SEEN,
+  SEEN_SENTINEL,
   type Version,
 } from './records.ts'
 
@@ -46,17 +49,23 @@ export interface RolloutStatus {
 /** Returns undefined if the cohort has no state. @param others The other cohorts of its group. */
 export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): RolloutStatus | undefined {
   if (cohort.state === undefined) return undefined
-  const coordinator = cohort.reports.get(cohort.lead ?? '')
+  const coordinator = cohort.reports.get(cohort.coordinatorId ?? '')
   const found =
     failureIn(cohort) ??
-    (cohort.seen === SEEN.full && coordinator ? { copy: coordinator.name, reason: STORE_FULL_REASON } : undefined)
+    (cohort.seenIndex === SEEN_SENTINEL.full && coordinator
+      ? { copy: coordinator.name, reason: STORE_FULL_REASON }
+      : undefined)
   const state = { ...cohort.state, failure: found && { copy: found.copy, reason: found.reason } }
   const { paths, target, good, failure } = state
-  const copies = [...cohort.reports.values()].map((report) => participantStatus(report, state)).sort(byName)
+  const participantStatuses = [...cohort.reports.values()]
+    .map((report) => participantStatus(report, state))
+    .sort(byName)
   const isAllUpdated =
     isConfirmed(state) &&
-    copies.every(({ version, state }) => version === target.id && state !== 'trying' && state !== 'failing')
-  const isBehind = cohort.seen < 0
+    participantStatuses.every(
+      ({ version, state }) => version === target.id && state !== 'trying' && state !== 'failing',
+    )
+  const isBehind = cohort.seenIndex < 0
   const warning =
     failure !== undefined ? undefined : isAllUpdated && isBehind ? BEHIND_WARNING : warningFor(cohort, state, others)
   return {
@@ -66,8 +75,8 @@ export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): Rollou
     target,
     good,
     failure,
-    updated: copies.filter(({ state }) => state === 'up to date').length,
-    copies,
+    updated: participantStatuses.filter(({ state }) => state === 'up to date').length,
+    copies: participantStatuses,
     ...(warning !== undefined && { warning }),
   }
 }
@@ -89,8 +98,8 @@ export function shortId(id: string): string {
   return id.slice(0, SHORT_ID_CHARS)
 }
 
-export function progressText({ updated, copies, target, warning }: RolloutStatus): string {
-  const text = `version ${shortId(target.id)} runs on ${updated} of ${copies.length} ${copies.length === 1 ? 'copy' : 'copies'}`
+export function progressText({ updated, copies: participantStatuses, target, warning }: RolloutStatus): string {
+  const text = `version ${shortId(target.id)} runs on ${updated} of ${participantStatuses.length} ${participantStatuses.length === 1 ? 'copy' : 'copies'}`
   return warning === undefined ? text : `${text}; ${warning}`
 }
 

@@ -4,11 +4,11 @@ import { resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { DiskUsage } from '../disk/usage.ts'
 import { packageVersion } from '../platform/package-version.ts'
-import { usableBytes } from '../platform/supervisor/memory-limit.ts'
+import { usableMemoryBytes } from '../platform/supervisor/memory-limit.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Config } from './config/config.ts'
-import { Overload } from './health/overload.ts'
+import { OverloadDetector } from './health/overload.ts'
 import type { MemberRuntimeOptions } from './running.ts'
 import type { MemberData } from './start/open-data.ts'
 import type { FileBudget } from './start/open-files.ts'
@@ -32,41 +32,43 @@ export interface MemberContext extends StartupContext {
   readonly id: MemberId
   /** The data directory, as an absolute path. */
   readonly directory: string
-  readonly usage: DiskUsage
+  readonly diskUsage: DiskUsage
   readonly version: string
   /** How much memory this member may use. */
   readonly memoryBytes: number
-  /** The clock by which keys expire. A test may move it ahead, so timeouts use `systemClock`. */
+  /**
+   * The clock by which keys expire. A test may move it ahead, so timeouts use `systemClock`. Its rate drops while the member is overloaded.
+   */
   readonly clock: Clock
-  readonly overload: Overload
+  readonly overload: OverloadDetector
   /** Aborts when the member begins to stop, or has failed to start. It ends all periodic work. */
   readonly stopping: AbortSignal
 }
 
 export function createMemberContext(
-  parts: StartupContext,
+  startup: StartupContext,
   { state }: MemberData,
-  time: Clock,
+  baseClock: Clock,
   stopping: AbortSignal,
 ): MemberContext {
   const { clusterId, memberId: id } = state.raft.identity
-  const directory = resolve(parts.config.dataDir)
-  const memoryBytes = parts.runtime.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
-  const usage = new DiskUsage(directory)
-  const overload = new Overload(parts.log)
+  const directory = resolve(startup.config.dataDir)
+  const memoryBytes = startup.runtime.memoryBytes ?? usableMemoryBytes(startup.config.memoryLimitBytes)
+  const diskUsage = new DiskUsage(directory)
+  const overload = new OverloadDetector(startup.log)
   const clock: Clock = {
-    monotonicMs: () => time.monotonicMs(),
-    wallMs: () => time.wallMs(),
-    skippedMs: () => time.skippedMs?.() ?? 0,
-    pace: () => overload.pace,
+    monotonicMs: () => baseClock.monotonicMs(),
+    wallMs: () => baseClock.wallMs(),
+    skippedMs: () => baseClock.skippedMs?.() ?? 0,
+    ttlRate: () => overload.ttlRate,
   }
   return {
-    ...parts,
+    ...startup,
     overload,
     clusterId,
     id,
     directory,
-    usage,
+    diskUsage,
     version: packageVersion(),
     memoryBytes,
     clock,

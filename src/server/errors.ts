@@ -15,11 +15,11 @@ export type MemberErrorCode =
   | 'MUSTER_ALREADY_BOOTSTRAPPED'
   /** This member was restored from a backup, but its cluster has continued with another data directory for the same member. */
   | 'MUSTER_RESTORED_ALONE'
-  /** Damaged data should be quarantined, but the quarantine is full. */
+  /** Damaged data should be moved to `damaged/` in the data directory, but that directory is full. */
   | 'MUSTER_DAMAGED_DATA_KEPT'
   /** A new cluster was requested from a member that has no data. */
   | 'MUSTER_NOTHING_TO_KEEP'
-  /** The member's folder and its data directory do not belong together. */
+  /** The member's folder (its options and certificates, from `muster init`) and its data directory do not belong together. */
   | 'MUSTER_FOLDER_MISMATCH'
   /** The cluster removed this member. */
   | 'MUSTER_MEMBER_REMOVED'

@@ -7,7 +7,7 @@ import { EntryKind } from '../raft/types.ts'
 import { isOfKind } from '../store/commands/command-codec.ts'
 import { KeyIndexes } from './catalog/key-indexes.ts'
 import { MemberCatalog } from './catalog/member-catalog.ts'
-import { buildMemberPort } from './clients/build-port.ts'
+import { buildMemberPort } from './clients/build-member-port.ts'
 import { MemberDns } from './clients/dns.ts'
 import { buildHttpServer } from './clients/http-server.ts'
 import { systemClock } from './clock.ts'
@@ -22,7 +22,7 @@ import { buildReplication } from './cluster/replication.ts'
 import type { StartupContext } from './context.ts'
 import { createMemberContext } from './context.ts'
 import { watchCertificates } from './health/certificate-watch.ts'
-import { DirectoryWatch } from './health/directory-watch.ts'
+import { DataDirectoryMonitor } from './health/data-directory-monitor.ts'
 import { HealthMonitors } from './health/health.ts'
 import { memorySharesOf } from './health/memory-rules.ts'
 import { PurgeEraser } from './health/purge-eraser.ts'
@@ -34,7 +34,7 @@ import { listenAll } from './start/listen.ts'
 import type { MemberData } from './start/open-data.ts'
 import { ClientStartup } from './start/serving.ts'
 import type { StartupProgress } from './start/startup-progress.ts'
-import { openPeerUrls } from './tls/protection.ts'
+import { unprotectedPeerUrls } from './tls/security-checks.ts'
 
 /** Shutdown timeouts for the leadership transfer, and then for draining in-flight requests. */
 const LEADER_TRANSFER_MS_MAX = 1500
@@ -43,57 +43,71 @@ const DRAIN_MS_MAX = 1500
 /** Builds and starts a member from the data that `start/start-member.ts` has read. */
 export async function assembleMember(
   data: MemberData,
-  parts: StartupContext,
-  loading: StartupProgress,
+  startupContext: StartupContext,
+  startupProgress: StartupProgress,
 ): Promise<RunningMember> {
   const { disk } = data
   const isErasePending = data.state.raft.entries.some(
     (entry) => entry.kind === EntryKind.command && isOfKind(entry.data, 'purge'),
   )
-  const testTime = parts.runtime.time?.createMemberClock()
+  const testClock = startupContext.runtime.testClock?.createMemberClock()
   const shutdown = new AbortController()
-  const context = createMemberContext(parts, data, testTime ?? systemClock, shutdown.signal)
-  const { config, log, tls, clusterId, id, directory, version, usage, stopping } = context
+  const context = createMemberContext(startupContext, data, testClock ?? systemClock, shutdown.signal)
+  const { config, log, tls, clusterId, id, directory, version, diskUsage, stopping } = context
   const { promise: finished, resolve: resolveFinished } = Promise.withResolvers<Error | undefined>()
 
   // Build. No component calls another yet, so a component may refer to a later one through a function.
-  const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
+  const telemetry: Telemetry = new Telemetry(context, { port: () => memberPort, http: () => http })
   const lazyParts = { health: () => health, removal: () => removal, scrub: () => scrub }
   const replication: Replication = buildReplication(context, data, telemetry, lazyParts, resolveFinished)
   const { replica, driver, transport, handshakes } = replication
   const health = new HealthMonitors(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
-  const port = buildMemberPort(context, replication, health, telemetry.metrics)
+  const memberPort = buildMemberPort(context, replication, health, telemetry.metrics)
   const reporter = new MemberReporter({
-    member: port,
+    member: memberPort,
     replica,
-    figures: telemetry.stats,
+    recentStats: telemetry.stats,
     version,
-    data: usage,
-    loading,
-    isPeerPortOpen: openPeerUrls(config).length > 0,
+    diskUsage,
+    startupProgress,
+    isPeerPortOpen: unprotectedPeerUrls(config).length > 0,
   })
   const cluster = new ClusterView({ replica, reporter, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, reporter)
   const catalog = new MemberCatalog(replica.store, {
     spareBytes: memorySharesOf(context.memoryBytes).catalog,
-    onIncomplete: health.views.reportIncomplete,
+    onIncomplete: health.viewWarning.reportIncomplete,
   })
   const keyIndexes = new KeyIndexes(replica.store)
-  const http = buildHttpServer(context, { member: port, cluster, catalog, keyIndexes, metrics: telemetry.metrics })
+  const http = buildHttpServer(context, {
+    member: memberPort,
+    cluster,
+    catalog,
+    keyIndexes,
+    metrics: telemetry.metrics,
+  })
   const dns = new MemberDns(config, log, {
     catalog,
     store: replica.store,
     freshness: health.freshness,
-    onIncomplete: () => health.views.reportIncomplete('dns'),
+    onIncomplete: () => health.viewWarning.reportIncomplete('dns'),
   })
-  const upkeep = new OptionReconciler(context, replica, data.folderMatch)
-  const serving = new ClientStartup(context, { replica, transport, port, http, dns, loading, reconciler: upkeep })
+  const optionReconciler = new OptionReconciler(context, replica, data.folderMatch)
+  const clientStartup = new ClientStartup(context, {
+    replica,
+    transport,
+    memberPort,
+    http,
+    dns,
+    startupProgress,
+    reconciler: optionReconciler,
+  })
   const removal = new Removal({
     replica,
     log,
     isServing: () => http.addresses().length > 0,
-    closeClients: () => serving.cancelCatchUp().then(() => http.close(DRAIN_MS_MAX)),
+    closeClients: () => clientStartup.cancelCatchUp().then(() => http.close(DRAIN_MS_MAX)),
     exit: (error) => (error === undefined ? void stopOnce().catch(resolveFinished) : resolveFinished(error)),
   })
 
@@ -110,30 +124,37 @@ export async function assembleMember(
   driver.start(replica)
   health.start(http)
   scrub.start()
-  testTime?.attach({ clusterId, replica, wake: driver.wake })
+  testClock?.attach({ clusterId, replica, wake: driver.wake })
   const { store, members } = replica
-  const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.bindings })
-  const rewritten = (): void => {
+  const identityFile = new IdentityFile({
+    directory,
+    clusterId,
+    memberId: id,
+    store,
+    log,
+    bindingTable: members.bindings,
+  })
+  const onRepaired = (): void => {
     identityFile.ensureExists()
     scrub.runNow()
   }
-  const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, onRepaired: rewritten })
+  const directoryWatch = new DataDirectoryMonitor({ directory, disk, driver, replica, log, onRepaired })
   directoryWatch.start()
-  new RootPasswordReset({ directory, member: port, clock: systemClock, log, stopping })
+  new RootPasswordReset({ directory, member: memberPort, clock: systemClock, log, stopping })
   new PurgeEraser({ disk, driver, replica, log, isErasePending, stopping })
   watchCertificates(context, replica.alarms)
   telemetry.start(replica, health, scrub, catalog)
-  const ready = serving.start(removal)
+  const ready = clientStartup.start(removal)
 
   // Stop: the health checks first, then client listeners, then peer connections, and the disk last.
-  const stop = async (handOver: boolean): Promise<void> => {
-    testTime?.detach()
+  const stop = async (shouldTransfer: boolean): Promise<void> => {
+    testClock?.detach()
     shutdown.abort()
     health.stop()
     removal.cancel()
-    await serving.stop()
+    await clientStartup.stop()
     await dns.close()
-    if (handOver) await transferLeadership(replica, LEADER_TRANSFER_MS_MAX)
+    if (shouldTransfer) await transferLeadership(replica, LEADER_TRANSFER_MS_MAX)
     // Halfway through the drain timeout, fail the requests that are still pending, while their connections can still carry the error.
     const halfTimeTimer = setTimeout(() => replica.stop(), DRAIN_MS_MAX / 2)
     await http.close(DRAIN_MS_MAX)
@@ -153,8 +174,8 @@ export async function assembleMember(
     resolveFinished(undefined)
   }
   let stopped: Promise<void> | undefined
-  const stopOnce = ({ handOver = true }: MemberStopOptions = {}): Promise<void> => {
-    stopped ??= stop(handOver)
+  const stopOnce = ({ transfersLeadership = true }: MemberStopOptions = {}): Promise<void> => {
+    stopped ??= stop(transfersLeadership)
     return stopped
   }
 

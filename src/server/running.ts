@@ -3,8 +3,8 @@
  */
 import type { Duplex } from 'node:stream'
 import type { DiskSpace } from '../disk/usage.ts'
-import type { ComparisonSchedule } from './health/consistency-check.ts'
-import type { SkippedTime } from './skipped-time.ts'
+import type { FastForwardClock } from './fast-forward-clock.ts'
+import type { ConsistencyCheckSchedule } from './health/consistency-check.ts'
 
 /** The member or proxy that runs in this process. */
 export interface RunningServer {
@@ -42,7 +42,7 @@ export interface RunningMember {
 
 export interface MemberStopOptions {
   /** Whether to transfer leadership first. True by default. */
-  readonly handOver?: boolean
+  readonly transfersLeadership?: boolean
 }
 
 /** Options from the code that hosts a member: `musterd`, an embedding program or a test. */
@@ -50,13 +50,13 @@ export interface MemberRuntimeOptions {
   /** The member runs inside another program, which exports its own process metrics. */
   readonly isEmbedded?: boolean
   /** The test clock by which keys expire. Defaults to real time. */
-  readonly time?: SkippedTime
+  readonly testClock?: FastForwardClock
   /** The schedule of the consistency check. For tests. */
-  readonly comparisonPace?: ComparisonSchedule
+  readonly consistencyCheckSchedule?: ConsistencyCheckSchedule
   /** Receives progress messages during a slow startup. */
-  readonly onProgress?: ((sentence: string) => void) | undefined
+  readonly onProgress?: ((message: string) => void) | undefined
   /** The milliseconds after which a startup counts as slow. For tests. */
-  readonly longStartMs?: number
+  readonly slowStartMs?: number
   /** Aborts a startup that is waiting for the other members. */
   readonly signal?: AbortSignal | undefined
   /** Replaces the measurement of disk space. For tests. */

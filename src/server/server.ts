@@ -24,7 +24,7 @@ import { startMember } from './start/start-member.ts'
 export async function start(
   config: Config,
   log: Logger,
-  onProgress?: (sentence: string) => void,
+  onProgress?: (message: string) => void,
 ): Promise<RunningServer> {
   if (isProxyDirectory(config.dataDir)) {
     // With both kinds of data present, only the operator can decide which is intended.
@@ -72,9 +72,9 @@ async function isMemberDirectory(dataDir: string): Promise<boolean> {
   }
 }
 
-/** Members never load the proxy's code. */
-const startProxy: typeof import('./proxy/start-proxy.ts').startProxy = async (...parts) =>
-  (await import('./proxy/start-proxy.ts')).startProxy(...parts)
+/** Imports the proxy lazily, so that members never load its code. */
+const startProxy: typeof import('./proxy/start-proxy.ts').startProxy = async (...args) =>
+  (await import('./proxy/start-proxy.ts')).startProxy(...args)
 
 async function runMember(
   config: Config,
@@ -87,8 +87,8 @@ async function runMember(
     finished: member.finished,
     stop: () => member.stop(),
     describe: () => {
-      const serves = `clients at ${member.clientUrls.join(', ')} and members at ${member.peerUrls.join(', ')}`
-      return `member "${config.name}" (${member.memberId}) of cluster ${member.clusterId} serves ${serves}`
+      const addresses = `clients at ${member.clientUrls.join(', ')} and members at ${member.peerUrls.join(', ')}`
+      return `member "${config.name}" (${member.memberId}) of cluster ${member.clusterId} serves ${addresses}`
     },
   }
 }

@@ -7,8 +7,8 @@ import { StoreError } from './errors.ts'
 
 const BLOCK_BYTES = 64 * 1024
 /** A block that grew beyond this for one long value is not reused, because the writer and every later short record would keep it alive. */
-const KEPT_BYTES_MAX = 1024 * 1024
-const MEASURED_CHARS_MIN = 4 * 1024
+const REUSED_BLOCK_BYTES_MAX = 1024 * 1024
+const EXACT_LENGTH_CHARS_MIN = 4 * 1024
 /** Scratch space for converting eight bytes to a number. */
 const DOUBLE = new DataView(new ArrayBuffer(8))
 
@@ -81,7 +81,7 @@ export class ByteWriter {
   finish(): Buffer {
     const bytes = this.#block.subarray(this.#start, this.#end)
     this.#start = this.#end
-    if (this.#block.length > KEPT_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
+    if (this.#block.length > REUSED_BLOCK_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
     return bytes
   }
 
@@ -110,7 +110,7 @@ export class ByteWriter {
  * An upper bound for a string's UTF-8 length: three bytes per character. Long strings are measured, which is cheaper than over-allocating.
  */
 function utf8BytesMax(value: string): number {
-  return value.length < MEASURED_CHARS_MIN ? value.length * 3 : Buffer.byteLength(value)
+  return value.length < EXACT_LENGTH_CHARS_MIN ? value.length * 3 : Buffer.byteLength(value)
 }
 
 /**

@@ -36,7 +36,7 @@ export interface Damage {
 export class StoreError extends Error {
   override readonly name = 'StoreError'
   readonly code: StoreErrorCode
-  /** With MUSTER_DATA_DAMAGED, where a file is to blame. */
+  /** With MUSTER_DATA_DAMAGED, the details if a file is damaged. */
   readonly damage: Damage | undefined
 
   constructor(

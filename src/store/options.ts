@@ -22,13 +22,19 @@ export const HISTORY_LIMITS_DEFAULT: HistoryLimits = {
   memoryBytesMax: 8 * 1024 * 1024,
 }
 
-/** Limits for the changes that users can list and revert (`isRetained`). Those still in the watch window count too. */
+/**
+ * Limits for the retained events: the changes that users can list and revert (`isRetained`). Retained events that watchers can still read
+ * count too.
+ */
 export interface RetentionBounds {
   readonly eventsMax: number
   readonly bytesMax: number
 }
 
-/** Half of the default window. So while most writes are retained ones, none has to be copied when it leaves the window. */
+/**
+ * Allows half as many events as watchers can read by default. So while most events are retained, none has to be copied when it leaves the
+ * watch history.
+ */
 export function retentionBoundsOf({ eventsBytesMax }: HistoryLimits): RetentionBounds {
   return { eventsMax: HISTORY_LIMITS_DEFAULT.eventsMax / 2, bytesMax: eventsBytesMax / 2 }
 }

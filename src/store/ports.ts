@@ -7,7 +7,7 @@ import type { StateRow } from './saving/rows.ts'
 
 /** Events up to this index cannot be read any more: their file is damaged or gone. */
 export interface LostEvents {
-  readonly lostTo: number
+  readonly lostUpToIndex: number
 }
 
 export interface HistoryReader {
@@ -28,7 +28,7 @@ export interface BackwardReader {
   readBefore(index: number): Promise<readonly Event[]>
 }
 
-/** Keeps the rows of a state that is arriving. */
+/** Saves the key-value rows of an incoming state, such as a snapshot. */
 export interface RowSink {
   /** Saves node rows and event rows. Event rows come in order. @throws StoreError when the disk fails. */
   add(rows: readonly StateRow[]): Promise<void>

@@ -19,7 +19,7 @@ import type {
   SkipIndexCommand,
 } from './commands/command.ts'
 import { FeatureLevel, levelOf, raiseLevel } from './commands/feature-level.ts'
-import { isFencedOff, passesFence } from './commands/fence.ts'
+import { isRejectedByFence, passesFence } from './commands/fence.ts'
 import type { Outcome, Success } from './commands/outcome.ts'
 import { type Event, makeEvent, retainedBefore } from './events/event.ts'
 import { EventWindow, lastIndexOf } from './events/event-blocks.ts'
@@ -30,7 +30,7 @@ import { HISTORY_LIMITS_DEFAULT, type RetentionBounds, retentionBoundsOf, type S
 import { type Counters, emptyStateMetadata, type StateMetadata } from './saving/rows.ts'
 import { type CheckpointData, captureNodes, type StateImage } from './saving/state-capture.ts'
 import { AuthTable, putAuth } from './tree/auth-table.ts'
-import { gapBefore } from './tree/index-gaps.ts'
+import { gapEndBefore } from './tree/index-gaps.ts'
 import { Keyspace } from './tree/keyspace.ts'
 import { putMember, removeMember, StoredMemberList } from './tree/members.ts'
 import { type Node, viewNode } from './tree/node.ts'
@@ -44,19 +44,19 @@ import { renew } from './writes/renew.ts'
 export interface AppliedEntry {
   readonly index: number
   readonly term: number
-  /** The replicated clock when it was appended, whole milliseconds. */
+  /** The replicated clock (the cluster's time, by which keys expire) when the entry was appended, in whole milliseconds. */
   readonly stampMs: number
 }
 
 /** Everything that a snapshot replaces. */
-export interface StoreState {
+export interface RebuiltState {
   readonly tree: Keyspace
   readonly history: EventHistory
   readonly eventWindow: EventWindow
-  readonly marks: StateMetadata
+  readonly stateMeta: StateMetadata
 }
 
-/** Is notified of changes while they are applied, including those of hidden keys. Its methods must be fast, and must not write. */
+/** Receives changes while they are applied, including those of hidden keys. Its methods must be fast, and must not write. */
 export interface StoreObserver {
   /** @param removed The node that the event removed, if it may have been a directory. */
   onEvent(event: Event, removed: Node | undefined): void
@@ -65,10 +65,10 @@ export interface StoreObserver {
   onSnapshotInstalled(): void
 }
 
-/** Descendants of removed directories that are swept in one step (keyspace.ts), so that removing a huge directory does not block. */
-const SWEPT_MAX = 5000
+/** Descendants of removed directories that are swept (cleaned up) in one step, so that removing a huge directory does not block. */
+const SWEEP_BATCH_MAX = 5000
 
-/** The state of one replica. One object for its whole life. */
+/** The state of one replica. The replica keeps the same object, even when it installs a snapshot. */
 export class StateMachine {
   readonly watchers: WatchHub
   readonly members = new StoredMemberList(() => this.#tree)
@@ -89,17 +89,17 @@ export class StateMachine {
   #purgeCount = 0
   readonly #awaited = new AwaitedIndex()
 
-  /** @param state What was read from rows; without it the store is empty. */
-  constructor(options: StoreOptions = {}, state?: StoreState) {
+  /** @param state A state that was rebuilt from a checkpoint or a snapshot. Without it the store is empty. */
+  constructor(options: StoreOptions = {}, state?: RebuiltState) {
     const limits = options.history ?? HISTORY_LIMITS_DEFAULT
-    const marks = state?.marks ?? emptyStateMetadata()
+    const stateMeta = state?.stateMeta ?? emptyStateMetadata()
     this.#tree = state?.tree ?? new Keyspace()
-    this.#history = state?.history ?? new EventHistory(limits, marks.clearedTo)
+    this.#history = state?.history ?? new EventHistory(limits, stateMeta.clearedTo)
     this.#eventWindow = state?.eventWindow ?? new EventWindow(limits.eventsBytesMax)
-    this.#appliedIndex = marks.appliedIndex
-    this.#appliedTerm = marks.appliedTerm
-    this.#clockMs = marks.stampMs
-    this.#counters = marks.counters
+    this.#appliedIndex = stateMeta.appliedIndex
+    this.#appliedTerm = stateMeta.appliedTerm
+    this.#clockMs = stateMeta.stampMs
+    this.#counters = stateMeta.counters
     this.#level = levelOf(this.#tree)
     this.#retentionBounds = retentionBoundsOf(limits)
     this.auth = new AuthTable(() => this.#tree)
@@ -121,7 +121,7 @@ export class StateMachine {
     return this.#tree.storeIndex
   }
 
-  /** The replicated clock in milliseconds: the stamp of the last applied entry. */
+  /** The replicated clock in milliseconds: the timestamp of the last applied entry. */
   get clockMs(): number {
     return this.#clockMs
   }
@@ -131,17 +131,15 @@ export class StateMachine {
     return this.#level
   }
 
-  /** Index of the last applied entry. */
   get appliedIndex(): number {
     return this.#appliedIndex
   }
 
-  /** Term of the last applied entry. */
   get appliedTerm(): number {
     return this.#appliedTerm
   }
 
-  /** Purges whose events may still be unsaved or on disk. Readers of those events must filter them out. */
+  /** Removals of a key's history whose events may still be unsaved or on disk. Readers of those events must filter them out. */
   get purges(): readonly Purge[] {
     return this.#purges
   }
@@ -157,7 +155,7 @@ export class StateMachine {
   }
 
   /** The state's indexes, clock and counters. The counters are not copied. */
-  get marks(): StateMetadata {
+  get stateMeta(): StateMetadata {
     return {
       appliedIndex: this.#appliedIndex,
       appliedTerm: this.#appliedTerm,
@@ -182,7 +180,7 @@ export class StateMachine {
     this.#appliedTerm = entry.term
     this.#clockMs = entry.stampMs
     const outcome = command === undefined ? undefined : this.#execute(command, entry.term)
-    this.#awaited.applied(this.#appliedIndex)
+    this.#awaited.onApplied(this.#appliedIndex)
     return outcome
   }
 
@@ -190,7 +188,7 @@ export class StateMachine {
    * Calls `onReached` once, when exactly the entries up to `index` are applied, which may be now. @returns A function that cancels the
    * wait.
    */
-  atIndex(index: number, onReached: OnIndexReached): () => void {
+  waitForIndex(index: number, onReached: OnIndexReached): () => void {
     return this.#awaited.wait(index, onReached, this.#appliedIndex)
   }
 
@@ -203,19 +201,19 @@ export class StateMachine {
 
   /**
    * When the next key expires, on the replicated clock. Undefined if no key has a TTL, or if unswept descendants of removed directories
-   * hide the deadline. In that case `sweeping` causes another iteration, in which the caller can retry.
+   * hide the deadline. In that case `isSweeping` causes another iteration, in which the caller can retry.
    *
    * @param untilMs A result after this time is only a lower bound. That avoids sorting keys that will be renewed before then.
    */
   nextDeadlineMs(untilMs = Number.POSITIVE_INFINITY): number | undefined {
-    const deadlineMs = this.#tree.nextDue(untilMs)?.deadlineMs
-    const { earliestMs = 0 } = this.#tree.due
+    const deadlineMs = this.#tree.nextToExpire(untilMs)?.deadlineMs
+    const { earliestMs = 0 } = this.#tree.expiryHeap
     return deadlineMs ?? (earliestMs > untilMs ? earliestMs : undefined)
   }
 
-  /** The end of the gap, if a forced recovery has skipped this store index. */
-  gapAround(index: number): number | undefined {
-    return gapBefore(this.#tree, index + 1)
+  /** If a forced recovery has skipped this store index, returns the last index that it skipped. */
+  indexGapEnd(index: number): number | undefined {
+    return gapEndBefore(this.#tree, index + 1)
   }
 
   /** Counts a read for the statistics. */
@@ -230,13 +228,13 @@ export class StateMachine {
   }
 
   /** Whether descendants of removed directories are still being swept. Capturing the state would have to finish that in one step. */
-  get sweeping(): boolean {
+  get isSweeping(): boolean {
     return this.#tree.hasOrphans
   }
 
   /** Sweeps one batch of the descendants of removed directories. */
   sweep(): void {
-    this.#tree.sweep(SWEPT_MAX)
+    this.#tree.sweep(SWEEP_BATCH_MAX)
   }
 
   /** Captures the changes since the last checkpoint. @param isFull Includes all nodes, for a checkpoint that is written from scratch. */
@@ -246,22 +244,22 @@ export class StateMachine {
     const purges = this.#purges
     const taken = unsaved.take()
     const added = this.#eventWindow.add(taken, history.clearedTo)
-    history.clear(this.#eventWindow.trim(history.clearedTo))
-    const { marks, checksum } = this.#sweepAndSummarize()
+    history.clearUpTo(this.#eventWindow.trim(history.clearedTo))
+    const { stateMeta, checksum } = this.#sweepAndSummarize()
     const changed = this.#tree.drainChanged()
-    const timed = this.#tree.drainTtlNodes()
-    const blocks = added.filter((block) => lastIndexOf(block) > marks.clearedTo)
+    const ttlNodes = this.#tree.drainTtlNodes()
+    const blocks = added.filter((block) => lastIndexOf(block) > stateMeta.clearedTo)
     return {
-      ...{ marks, checksum, isFull, blocks, purges, retentionBounds: this.#retentionBounds },
+      ...{ stateMeta, checksum, isFull, blocks, purges, retentionBounds: this.#retentionBounds },
       changes: isFull ? captureNodes(this.#tree) : changed,
-      ttlNodes: isFull ? undefined : timed,
+      ttlNodes: isFull ? undefined : ttlNodes,
       retainedEvents: withoutPurged(
-        retainedBefore(taken.events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1),
+        retainedBefore(taken.events, blocks[0]?.events[0]?.index ?? stateMeta.storeIndex + 1),
         purges,
       ),
-      saved: () => {
-        history.saved(marks.storeIndex)
-        unsaved.saved(marks.storeIndex)
+      markSaved: () => {
+        history.markSaved(stateMeta.storeIndex)
+        unsaved.markSaved(stateMeta.storeIndex)
         this.#purges = this.#purges.filter((purge) => !purges.includes(purge))
       },
     }
@@ -270,10 +268,16 @@ export class StateMachine {
   /** Captures the whole current in-memory state, for a snapshot. */
   captureImage(): StateImage {
     const history = this.#history
-    const lost = (index: number): void => history.clear(index)
+    const reportLost = (index: number): void => history.clearUpTo(index)
     const unsaved = this.#level >= FeatureLevel.transactions ? this.#unsaved.all() : undefined
     const captured = { ...this.#sweepAndSummarize(), nodes: captureNodes(this.#tree), purges: this.purges }
-    return { ...captured, recent: history.inMemory(), recentFrom: history.memoryFrom, unsaved, reportLost: lost }
+    return {
+      ...captured,
+      recentEvents: history.inMemory(),
+      recentFrom: history.memoryFrom,
+      unsavedEvents: unsaved,
+      reportLost,
+    }
   }
 
   /** The events that are not readable from disk yet, in order, including those that have left the watch window. */
@@ -310,24 +314,24 @@ export class StateMachine {
     this.#purges = []
     this.members.refresh()
     this.auth.refresh()
-    this.watchers.resume(missedFrom)
+    this.watchers.catchUpFrom(missedFrom)
     for (const observer of this.observers) observer.onSnapshotInstalled()
-    this.#awaited.applied(this.#appliedIndex)
+    this.#awaited.onApplied(this.#appliedIndex)
   }
 
-  #sweepAndSummarize(): Pick<CheckpointData, 'marks' | 'checksum'> {
+  #sweepAndSummarize(): Pick<CheckpointData, 'stateMeta' | 'checksum'> {
     this.#tree.sweep(Number.POSITIVE_INFINITY)
-    return { marks: { ...this.marks, counters: { ...this.#counters } }, checksum: this.#tree.checksum.data }
+    return { stateMeta: { ...this.stateMeta, counters: { ...this.#counters } }, checksum: this.#tree.checksum.data }
   }
 
   #execute(command: Command, term: number): Outcome | undefined {
-    if (isFencedOff(this, command)) return this.#tree.fail(ErrorCode.unauthorized, 'Insufficient credentials')
+    if (isRejectedByFence(this, command)) return this.#tree.fail(ErrorCode.unauthorized, 'Insufficient credentials')
     switch (command.kind) {
       case 'transaction':
-        return this.#writes().transact(command)
+        return this.#writes().applyTransaction(command)
       case 'renew': {
         const renewed = renew(this.#tree, this.#counters, command, this.#clockMs, (fence) => passesFence(this, fence))
-        return { ...this.#silentSuccess(), ...renewed }
+        return { ...this.#eventlessSuccess(), ...renewed }
       }
       case 'expire':
         if (command.term === term) this.#writes().expire(command.by)
@@ -335,7 +339,7 @@ export class StateMachine {
       case 'raiseLevel':
         raiseLevel(this.#tree, command.to)
         this.#level = levelOf(this.#tree)
-        return this.#silentSuccess()
+        return this.#eventlessSuccess()
       case 'putMember':
         return this.#onMembersChanged(putMember(this.#tree, command))
       case 'removeMember':
@@ -345,15 +349,15 @@ export class StateMachine {
         return this.#applyAuth(command)
       case 'purge':
         // A watcher that read across the purged events would miss changes, so the history is cleared and it has to re-read.
-        this.#history.clear(this.storeIndex)
+        this.#history.clearUpTo(this.storeIndex)
         this.#purges = [...this.#purges, { path: command.key, index: this.storeIndex }]
         this.#purgeCount += 1
-        return this.#silentSuccess()
+        return this.#eventlessSuccess()
       case 'advanceIndex':
       case 'skipIndex':
         return this.#advanceIndex(command)
       default:
-        return this.#writes().change(command)
+        return this.#writes().applyWrite(command)
     }
   }
 
@@ -364,7 +368,7 @@ export class StateMachine {
   /** Refreshes the member list, and returns a success that watchers are not notified of. */
   #onMembersChanged(node: Node): Outcome {
     this.members.refresh()
-    return this.#silentSuccess(node)
+    return this.#eventlessSuccess(node)
   }
 
   /** Changes users, roles or the auth flag, unless a concurrent change came first. Watchers are not notified. */
@@ -372,22 +376,22 @@ export class StateMachine {
     if (!putAuth(this.#tree, command)) return this.#tree.fail(ErrorCode.compareFailed, 'auth')
     this.auth.refresh()
     for (const observer of this.observers) observer.onAuthChanged()
-    return this.#silentSuccess(this.#tree.find('0/auth'))
+    return this.#eventlessSuccess(this.#tree.find('0/auth'))
   }
 
   /** `advanceIndex` also clears the history. Watchers that wait for the next change keep waiting. */
   #advanceIndex({ kind, to }: AdvanceIndexCommand | SkipIndexCommand): Outcome {
     const from = this.storeIndex
-    this.#tree.advanceTo(Math.max(from, to))
+    this.#tree.advanceIndexTo(Math.max(from, to))
     if (kind === 'advanceIndex') {
-      this.#history.clear(this.storeIndex)
+      this.#history.clearUpTo(this.storeIndex)
       this.watchers.onIndexSkipped(from)
     }
-    return this.#silentSuccess()
+    return this.#eventlessSuccess()
   }
 
   /** The success of a command that makes no event. */
-  #silentSuccess(node = this.#tree.find(ROOT)): Success {
+  #eventlessSuccess(node = this.#tree.find(ROOT)): Success {
     assert(node !== undefined, 'there is always a root')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }

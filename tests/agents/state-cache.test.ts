@@ -52,7 +52,7 @@ test('keys are evicted from the cache when the store denies access to them', asy
   await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
   const start = (snapshot) => {
     const lastGood = new LastGoodKeys(new LogBook(), cache)
-    lastGood.keep('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
+    lastGood.recordGood('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
   }
   const failWith = (error) => () =>
     start(() => {

@@ -3,7 +3,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { checkCommand } from '../../src/agents/register/checks/command-check.ts'
 import { runCommand } from '../../src/agents/render/shell.ts'
-import { livingGroups } from '../../src/platform/process-tree.ts'
+import { liveProcessGroups } from '../../src/platform/process-tree.ts'
 import { STUCK_RUNS_MAX } from '../../src/platform/stuck-commands.ts'
 import { eventually, NEVER_MS } from '../support/eventually.ts'
 import { startRenderRig } from '../support/render-rig.ts'
@@ -50,7 +50,9 @@ test('a check_cmd is not started while too many orphaned children are stuck, eve
   await eventually('all children', async () => (await readFile(hold)).length === STUCK_RUNS_MAX)
   over.abort()
   await ends
-  await eventually('the refusal', async () => REFUSED.test((await runCommand(':', NEVER_MS, never, name)).how))
+  await eventually('the refusal', async () =>
+    REFUSED.test((await runCommand(':', NEVER_MS, never, name)).exitDescription),
+  )
 
   await rig.client.set('/s/a', '1')
   await rig.template('web', 'text', `keys = ["/s"]\ncheck_cmd = "${name}"`)
@@ -69,10 +71,10 @@ test.runIf(process.platform === 'linux')(
     const parent = startChild('sh', ['-c', script], { group: true })
     await parent.untilOutput(/\d+\n/)
     const group = Number(parent.stdout)
-    expect(livingGroups([group])).toEqual([group])
+    expect(liveProcessGroups([group])).toEqual([group])
     await expect.poll(() => readFile(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n')
     process.kill(-group, 'SIGKILL')
-    await expect.poll(() => livingGroups([group])).toEqual([])
+    await expect.poll(() => liveProcessGroups([group])).toEqual([])
     expect(process.kill(-group, 0), 'the group still exists').toBe(true)
   },
 )

@@ -1,8 +1,8 @@
 /** Tests which problems are listed as needing attention, against one member. `console/attention.test.ts` covers the CLI and the browser. */
 import { beforeEach, expect, test } from 'vitest'
-import type { Get } from '../../src/attention/api-reader.ts'
-import { findAttention, ITEMS_MAX } from '../../src/attention/attention.ts'
-import { HOUR_MS, step } from '../../src/attention/item.ts'
+import type { HttpGet } from '../../src/attention/api-reader.ts'
+import { buildAttentionReport, ITEMS_MAX } from '../../src/attention/attention.ts'
+import { HOUR_MS, suggestStep } from '../../src/attention/item.ts'
 import { SEARCHES_MAX } from '../../src/attention/services.ts'
 import { DAY_MS } from '../../src/platform/expiry.ts'
 import { clusterOfFile } from '../support/cluster.ts'
@@ -11,12 +11,12 @@ import { startRunRig } from '../support/run-rig.ts'
 
 const cluster = clusterOfFile({ members: 1, args: ['--hold-mass-expiry'] })
 const connect = () => patientClientOf(cluster().urls)
-const get: Get = async (target, signal) => {
+const get: HttpGet = async (target, signal) => {
   const response = await fetch(cluster().urls[0] + target, { signal })
   return { status: response.status, text: await response.text() }
 }
 const listed = async (laterMs = 0): Promise<string> => {
-  const { items, unchecked } = await findAttention(get, Date.now() + laterMs)
+  const { items, unchecked } = await buildAttentionReport(get, Date.now() + laterMs)
   return [...items.map(({ severity, text }) => `${severity}: ${text}`), ...unchecked.map(({ text }) => text)].join('\n')
 }
 const soon = () => expect.poll(() => listed(), { interval: 250 })
@@ -82,7 +82,7 @@ test('the suggested command that removes a dead service keeps the services neste
   await client.set('/services/shop/db/1', '10.0.0.2:80')
   await client.set('/services/shop/_meta/1', record('passing'), { ttl: 1 })
   await soon().toContain('Service shop is down')
-  await run(`${(await findAttention(get)).items[0]?.steps[1]?.command.join(' ')}`)
+  await run(`${(await buildAttentionReport(get)).items[0]?.steps[1]?.command.join(' ')}`)
   expect(await listed()).toBe('')
   expect(await client.peek('/services/shop/db/1')).toBeDefined()
 })
@@ -131,23 +131,29 @@ test('limits the number of items and history searches, and reports what was omit
   const client = connect()
   for (let n = 0; n <= ITEMS_MAX; n += 1) await client.set(`/services/a "${n}"/_meta/1`, record('critical'))
   for (let n = 0; n <= SEARCHES_MAX; n += 1) await client.mkdir(`/services/empty-${n}`)
-  const { items, omitted, unchecked } = await findAttention(get)
+  const { items, omitted, unchecked } = await buildAttentionReport(get)
   expect([items.length, items[0]?.name, omitted]).toEqual([ITEMS_MAX, 'a "0"', 1])
   expect(unchecked).toEqual([{ topic: 'service', text: expect.stringMatching(/^past crashes of \d+ service/) }])
 })
 
-test.each<[string, Get]>([
+test.each<[string, HttpGet]>([
   ['refuses', async () => ({ status: 401, text: '' })],
   ['fails', async () => ({ status: 500, text: '' })],
   ['answers with a web page', async () => ({ status: 200, text: '<html>' })],
   ['hangs', (_, signal) => new Promise((_, fail) => signal.addEventListener('abort', fail))],
 ])('reports services, rollouts and tokens as unchecked if the server %s', async (_, odd) => {
-  const { unchecked } = await findAttention(odd)
+  const { unchecked } = await buildAttentionReport(odd)
   expect(unchecked.map(({ topic }) => topic).slice(0, 3)).toEqual(['service', 'rollout', 'token'])
 })
 
 test('puts a name that starts with a dash after "--" in a suggested command', () => {
-  expect(step('', 'discover', '--debug', '--all').command).toEqual(['muster', 'discover', '--all', '--', '--debug'])
+  expect(suggestStep('', 'discover', '--debug', '--all').command).toEqual([
+    'muster',
+    'discover',
+    '--all',
+    '--',
+    '--debug',
+  ])
 })
 
 test('warns when the last snapshot is three days old, but not after one day', async () => {

@@ -3,7 +3,12 @@
  * change.
  */
 import { expect, test } from 'vitest'
-import { Administration, type AuthChangeResult, CHANGES_WAITING_MAX, TRIES_MAX } from '../../src/auth/administration.ts'
+import {
+  AuthAdministration,
+  type AuthChangeResult,
+  CHANGES_WAITING_MAX,
+  TRIES_MAX,
+} from '../../src/auth/administration.ts'
 import { decideUserDelete, decideUserPut } from '../../src/auth/users.ts'
 import type { AuthCommand } from '../../src/store/commands/command.ts'
 import { AuthRig, userInput } from '../support/auth-rig.ts'
@@ -26,7 +31,7 @@ function makeRig() {
       })
     },
   }
-  const administration = new Administration(auth.records, member)
+  const administration = new AuthAdministration(auth.records, member)
   const end = (ended: AuthChangeResult) => {
     ends.push(
       typeof ended === 'string'

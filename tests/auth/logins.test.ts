@@ -30,7 +30,7 @@ function makeRig(limits: Partial<LoginLimits> = {}) {
     checks,
     find: (text: string, address = 'x', isGone = () => false) => {
       const at = answers.push(undefined) - 1
-      logins.find(text, address, isGone, (login: LoginResult) => {
+      logins.authenticate(text, address, isGone, (login: LoginResult) => {
         answers[at] = typeof login === 'string' ? login : login.user
       })
     },
@@ -114,7 +114,7 @@ describe('the login cache', () => {
     settle()
     auth.user('al', ['r'])
     const seen: unknown[] = []
-    logins.find(
+    logins.authenticate(
       header('al', 'al'),
       'x',
       () => false,

@@ -38,7 +38,7 @@ describe('a single key pattern', () => {
     ['*', '', true],
     ['', '', false],
   ])('pattern %j matches the whole subtree of %j: %s', (pattern, key, expected) => {
-    expect(new PatternSet([pattern]).coversBelow(key)).toBe(expected)
+    expect(new PatternSet([pattern]).coversSubtree(key)).toBe(expected)
   })
 })
 
@@ -49,7 +49,7 @@ test('a set of patterns matches a key exactly when one of its patterns does', ()
       const many = new PatternSet(patterns)
       const each = patterns.map((pattern) => new PatternSet([pattern]))
       expect(many.covers(key)).toBe(each.some((one) => one.covers(key)))
-      expect(many.coversBelow(key)).toBe(each.some((one) => one.coversBelow(key)))
+      expect(many.coversSubtree(key)).toBe(each.some((one) => one.coversSubtree(key)))
     }),
     { numRuns: cases(1000) },
   )
@@ -57,5 +57,5 @@ test('a set of patterns matches a key exactly when one of its patterns does', ()
 
 test('a null pattern list matches no key', () => {
   const none = new PatternSet(null)
-  expect([none.covers('/a'), none.covers(''), none.coversBelow('')]).toEqual([false, false, false])
+  expect([none.covers('/a'), none.covers(''), none.coversSubtree('')]).toEqual([false, false, false])
 })

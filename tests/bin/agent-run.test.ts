@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { runAgent } from '../../bin/muster/services/agent-run.ts'
-import { resolveAnnounceOptions } from '../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import { eventually } from '../support/eventually.ts'
 import { LogBook } from '../support/render-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -19,7 +19,7 @@ async function rig() {
     return runAgent({
       log: new LogBook(),
       flags: metricsAddr === undefined ? words : { ...words, metricsAddr },
-      settings: resolveAnnounceOptions({}),
+      settings: resolveRegistrationOptions({}),
       connection: { endpoints: [`http://127.0.0.1:${await deadPort()}`] },
       createSource: () => ({
         start: begin,

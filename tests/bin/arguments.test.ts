@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
 import { addGlobalOptions, wholeNumber } from '../../bin/muster/cli/connection.ts'
-import { durationMs, integer, spanMs } from '../../bin/muster/cli/go-values.ts'
+import { parseGoDurationMs, parseGoInteger, parseTimeUpToDayMs } from '../../bin/muster/cli/go-values.ts'
 import { addMemberCommands } from '../../bin/muster/cluster/members.ts'
 import { addKeyCommands } from '../../bin/muster/keys/keys.ts'
 import { addWatchCommands } from '../../bin/muster/keys/watch.ts'
@@ -26,7 +26,7 @@ function program(): Command {
 /** The words for commander, or what else comes of the line. */
 function read(line: string): readonly string[] | string {
   const reading = parseCommandLine(program(), line === '' ? [] : line.split(' '))
-  if (reading.kind === 'run') return reading.words
+  if (reading.kind === 'run') return reading.commanderArgs
   if (reading.kind === 'help') return `help ${reading.command.name()}`
   if (reading.kind === 'unknown') return `unknown ${reading.word} in ${reading.group.name()}`
   return reading.kind === 'usageError' ? reading.problem : reading.kind
@@ -127,7 +127,7 @@ describe('positional arguments', () => {
           })
         const reading = parseCommandLine(made, ['set', '--', ...args])
         if (reading.kind !== 'run') throw new Error(reading.kind)
-        await made.parseAsync([...reading.words], { from: 'user' })
+        await made.parseAsync([...reading.commanderArgs], { from: 'user' })
         expect(got).toEqual(args)
       }),
     )
@@ -152,27 +152,27 @@ test.each([
 })
 
 test("parses durations with Go's syntax and rejects negative ones", () => {
-  expect(['0', '2s', '1m30s', '1.5h', '300ms', '.5s', '+1s', '2us'].map(durationMs)).toEqual([
+  expect(['0', '2s', '1m30s', '1.5h', '300ms', '.5s', '+1s', '2us'].map(parseGoDurationMs)).toEqual([
     0, 2000, 90_000, 5_400_000, 300, 500, 1000, 0.002,
   ])
-  expect(durationMs('-0s')).toBe(0)
-  for (const negative of ['-1s', '-1m30s', '-1ns']) expect(() => durationMs(negative)).toThrow('not negative')
+  expect(parseGoDurationMs('-0s')).toBe(0)
+  for (const negative of ['-1s', '-1m30s', '-1ns']) expect(() => parseGoDurationMs(negative)).toThrow('not negative')
   for (const wrong of ['', '3', 's', '1 s', '1s2', '-', '1w'])
-    expect(() => durationMs(wrong), wrong).toThrow('parse error')
+    expect(() => parseGoDurationMs(wrong), wrong).toThrow('parse error')
 })
 
 test('spanMs accepts durations from 0s to 24h and rejects all others', () => {
-  expect(['0s', '1m', '24h'].map(spanMs)).toEqual([0, 60_000, 86_400_000])
-  expect(() => spanMs('-1s')).toThrow('a duration is not negative')
-  expect(() => spanMs('25h')).toThrow('expected 0s to 24h')
+  expect(['0s', '1m', '24h'].map(parseTimeUpToDayMs)).toEqual([0, 60_000, 86_400_000])
+  expect(() => parseTimeUpToDayMs('-1s')).toThrow('a duration is not negative')
+  expect(() => parseTimeUpToDayMs('25h')).toThrow('expected 0s to 24h')
 })
 
 test("parses integers with Go's syntax", () => {
-  expect(['0', '5', '-5', '+5', '0x10', '010', '0o10', '0b11', '1_000'].map(integer)).toEqual([
+  expect(['0', '5', '-5', '+5', '0x10', '010', '0o10', '0b11', '1_000'].map(parseGoInteger)).toEqual([
     0, 5, -5, 5, 16, 8, 8, 3, 1000,
   ])
   for (const wrong of ['', 'x', '1.5', '1e3', '08', '1__0', '1_', ' 1']) {
-    expect(() => integer(wrong), wrong).toThrow('parse error')
+    expect(() => parseGoInteger(wrong), wrong).toThrow('parse error')
   }
-  expect(() => integer('99999999999999999999')).toThrow('value out of range')
+  expect(() => parseGoInteger('99999999999999999999')).toThrow('value out of range')
 })

@@ -3,8 +3,8 @@ import dns from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { connectionOf, sourceConnectionOf } from '../../bin/muster/cli/connection.ts'
-import { durationMs } from '../../bin/muster/cli/go-values.ts'
+import { resolveClientOptions, resolveSourceClientOptions } from '../../bin/muster/cli/connection.ts'
+import { parseGoDurationMs } from '../../bin/muster/cli/go-values.ts'
 import { hintForError } from '../../bin/muster/cli/hints.ts'
 import { Endpoints } from '../../src/client/failover/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
@@ -14,8 +14,8 @@ afterEach(() => {
   vi.unstubAllEnvs()
 })
 
-async function endpoints(words: Parameters<typeof connectionOf>[0] = {}): Promise<string> {
-  return (await connectionOf(words)).endpoints.join()
+async function endpoints(words: Parameters<typeof resolveClientOptions>[0] = {}): Promise<string> {
+  return (await resolveClientOptions(words)).endpoints.join()
 }
 
 test('takes endpoints from flags first, then environment variables, then the localhost default', async () => {
@@ -29,7 +29,7 @@ test('takes endpoints from flags first, then environment variables, then the loc
   expect(await endpoints({ peers: 'p:1', endpoint: 'e:1' })).toBe('e:1')
   expect(await endpoints({ peers: 'p:1', endpoint: 'e:1', endpoints: 'a:1, b:2' })).toBe('a:1,b:2')
   expect(await endpoints({ endpoints: 'a:1,,b:2,' })).toBe('a:1,b:2')
-  expect((await sourceConnectionOf({}, 'a:1, ')).endpoints).toEqual(['a:1'])
+  expect((await resolveSourceClientOptions({}, 'a:1, ')).endpoints).toEqual(['a:1'])
 })
 
 test('treats empty flags and environment variables as unset', async () => {
@@ -48,16 +48,16 @@ test("takes user and TLS files from flags, then MUSTER_*, then ETCDCTL_*, ignori
   vi.stubEnv('MUSTER_CA_FILE', '/no/such/file')
   vi.stubEnv('MUSTER_CERT_FILE', '/no/such/file')
   vi.stubEnv('MUSTER_KEY_FILE', '/no/such/file')
-  expect(await connectionOf({})).toMatchObject({ auth: 'old:1', tls: { ca: pem('other') } })
+  expect(await resolveClientOptions({})).toMatchObject({ auth: 'old:1', tls: { ca: pem('other') } })
   vi.stubEnv('MUSTER_USERNAME', 'ann:2')
   vi.stubEnv('MUSTER_CACERT', join(folder, 'ca'))
   vi.stubEnv('MUSTER_CERT', join(folder, 'cert'))
   vi.stubEnv('MUSTER_KEY', join(folder, 'key'))
-  expect(await connectionOf({})).toMatchObject({
+  expect(await resolveClientOptions({})).toMatchObject({
     auth: 'ann:2',
     tls: { ca: pem('ca'), cert: pem('cert'), key: pem('key') },
   })
-  expect(await connectionOf({ username: 'bob:3', caFile: join(folder, 'other') })).toMatchObject({
+  expect(await resolveClientOptions({ username: 'bob:3', caFile: join(folder, 'other') })).toMatchObject({
     auth: 'bob:3',
     tls: { ca: pem('other'), cert: pem('cert') },
   })
@@ -66,20 +66,20 @@ test("takes user and TLS files from flags, then MUSTER_*, then ETCDCTL_*, ignori
 test('supports ETCDCTL_USER and ETCDCTL_PASSWORD from newer etcdctl versions', async () => {
   vi.stubEnv('ETCDCTL_USER', 'ann')
   vi.stubEnv('ETCDCTL_PASSWORD', 'secret')
-  expect(await connectionOf({})).toMatchObject({ auth: 'ann:secret' })
+  expect(await resolveClientOptions({})).toMatchObject({ auth: 'ann:secret' })
 })
 
 test('rejects a certificate without a key, and names a missing file in the error', async () => {
-  await expect(connectionOf({ certFile: '/c' })).rejects.toThrow('[key: , cert: /c]')
-  await expect(connectionOf({ caFile: '/no/such/ca.pem' })).rejects.toThrow('/no/such/ca.pem')
+  await expect(resolveClientOptions({ certFile: '/c' })).rejects.toThrow('[key: , cert: /c]')
+  await expect(resolveClientOptions({ caFile: '/no/such/ca.pem' })).rejects.toThrow('/no/such/ca.pem')
 })
 
 test('rejects an oversized CA file with an error that gives its path and the size limit', async () => {
-  await expect(connectionOf({ caFile: '/dev/zero' })).rejects.toThrow('/dev/zero has more than 4194304 bytes')
+  await expect(resolveClientOptions({ caFile: '/dev/zero' })).rejects.toThrow('/dev/zero has more than 4194304 bytes')
 })
 
 test('rounds --timeout to whole milliseconds and caps it at the maximum timer delay', async () => {
-  const timeoutMs = async (text: string) => (await connectionOf({ timeout: durationMs(text) })).timeoutMs
+  const timeoutMs = async (text: string) => (await resolveClientOptions({ timeout: parseGoDurationMs(text) })).timeoutMs
   expect(await Promise.all(['0', '2s', '1.001s', '1us', '1000h'].map(timeoutMs))).toEqual([
     ...[undefined, 2_000, 1_001, 1, 2 ** 31 - 1],
   ])
@@ -103,22 +103,22 @@ test.each([
 ])('normalizes the endpoints %s to %s', async (given, used, message?: string) => {
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => stderr.mockRestore())
-  expect(new Endpoints((await connectionOf({ endpoints: given })).endpoints, 'given').urls.join()).toBe(used)
+  expect(new Endpoints((await resolveClientOptions({ endpoints: given })).endpoints, 'given').urls.join()).toBe(used)
   expect(stderr.mock.calls.flat()).toEqual(message === undefined ? [] : [message])
-  expect(new Endpoints((await sourceConnectionOf({}, given)).endpoints, 'given').urls.join()).toBe(used)
+  expect(new Endpoints((await resolveSourceClientOptions({}, given)).endpoints, 'given').urls.join()).toBe(used)
 })
 
 test('suggests --endpoints after a refused connection only if no endpoint was given', async () => {
-  await connectionOf({})
+  await resolveClientOptions({})
   expect(hintForError('connect: connection refused')).toContain('--endpoints')
-  await connectionOf({ endpoints: 'h:1' })
+  await resolveClientOptions({ endpoints: 'h:1' })
   expect(hintForError('connect: connection refused')).toBeUndefined()
 })
 
 test('environment variables do not apply to the connection to a second cluster', async () => {
   vi.stubEnv('MUSTER_ENDPOINTS', 'http://h:1')
   vi.stubEnv('MUSTER_USERNAME', 'ann:2')
-  expect(await sourceConnectionOf({}, 'a:1,b:1')).toEqual({
+  expect(await resolveSourceClientOptions({}, 'a:1,b:1')).toEqual({
     endpoints: ['a:1', 'b:1'],
     logger: expect.anything(),
     tls: {},
@@ -135,20 +135,22 @@ test('discovers endpoints from DNS SRV records, and uses http ones only with --i
   dns.setServers([server.server])
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   try {
-    expect(await connectionOf({ discoverySrv: 'test' })).toEqual({
+    expect(await resolveClientOptions({ discoverySrv: 'test' })).toEqual({
       endpoints: ['https://one.test:2379'],
       findEndpoints: expect.any(Function),
       logger: expect.anything(),
       tls: { servername: 'test' },
     })
     expect(stderr.mock.calls.flat()).toEqual(['ignoring discovered insecure endpoint "http://two.test:4001"\n'])
-    expect(await connectionOf({ discoverySrv: 'test', insecureDiscovery: true })).toEqual({
+    expect(await resolveClientOptions({ discoverySrv: 'test', insecureDiscovery: true })).toEqual({
       endpoints: ['https://one.test:2379', 'http://two.test:4001'],
       findEndpoints: expect.any(Function),
       logger: expect.anything(),
       tls: {},
     })
-    await expect(connectionOf({ discoverySrv: 'nowhere' })).rejects.toThrow(/^dns lookup errors: .*ENOTFOUND.* and /)
+    await expect(resolveClientOptions({ discoverySrv: 'nowhere' })).rejects.toThrow(
+      /^dns lookup errors: .*ENOTFOUND.* and /,
+    )
   } finally {
     stderr.mockRestore()
     dns.setServers(before)

@@ -40,7 +40,7 @@ test.for([
   ['register web --tag a --tag b --attr a=1 --attr b=1', []],
   ['role grant r --path /a --path /b', []],
 ])('parsing "%s" reports %j as the overridden flags', ([line, overridden]) => {
-  expect(parseCommandLine(program, line.split(' '))).toMatchObject({ overridden })
+  expect(parseCommandLine(program, line.split(' '))).toMatchObject({ overriddenFlags: overridden })
 })
 
 test('musterd warns when a repeated flag overrides an earlier value', () => {

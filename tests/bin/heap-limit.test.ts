@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { allowedBytes, HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
+import { HEAP_PERCENT, memoryLimitBytes } from '../../src/platform/supervisor/memory-limit.ts'
 import { NODE, ROOT } from '../support/child.ts'
 import { MUSTERD } from '../support/commands.ts'
 import { memberArgs, planMembers } from '../support/member-process.ts'
@@ -20,7 +20,7 @@ async function limitsOf(words: readonly string[], env: NodeJS.ProcessEnv = {}): 
 }
 
 test('musterd raises the heap limit and keeps its process id', async () => {
-  const mebibytes = Math.floor((allowedBytes() * HEAP_PERCENT) / 100 / 2 ** 20)
+  const mebibytes = Math.floor((memoryLimitBytes() * HEAP_PERCENT) / 100 / 2 ** 20)
   expect(await limitsOf([])).toEqual([`--max-old-space-size=${mebibytes}`, expect.stringContaining('--max-heap-size')])
 })
 

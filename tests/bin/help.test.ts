@@ -51,8 +51,8 @@ test.each(['import', 'export'])('%s still accepts --patience, the old name of --
   for (const flag of ['--patience', '--retry-timeout']) {
     expect(parseCommandLine(program, [name, flag, '1'])).toEqual({
       kind: 'run',
-      overridden: [],
-      words: [name, `${flag}=1`, '--'],
+      overriddenFlags: [],
+      commanderArgs: [name, `${flag}=1`, '--'],
     })
   }
 })

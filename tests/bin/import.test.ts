@@ -19,7 +19,7 @@ test('escapes control characters in key names so that they cannot forge a line o
   const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => said.push(String(text)) > 0)
   onTestFinished(() => write.mockRestore())
   const display = new ProgressDisplay(newCounts(), false)
-  display.result({}, ['  missing: /a\nequal', '  missing: /b\x1b[2K\u2028equal'])
+  display.printResult({}, ['  missing: /a\nequal', '  missing: /b\x1b[2K\u2028equal'])
   display.end()
   expect(said).toEqual(['  missing: /a\\nequal\n', '  missing: /b\\u001b[2K\\u2028equal\n'])
 })

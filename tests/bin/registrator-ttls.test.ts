@@ -15,7 +15,7 @@ test.each([
   [{ ttl: 604_800, ttlRefresh: 60 }, { ttl: 86_400, ttlRefresh: 60 }, /longer than a day/],
   [{ resync: 604_800 }, { resync: 86_400 }, undefined],
 ])('resolves the flags %j to a safe TTL, refresh interval and resync interval', (given, taken, note) => {
-  const { notes, ...times } = safeTtls(given, 60)
+  const { warnings, ...times } = safeTtls(given, 60)
   expect(times).toMatchObject(taken)
-  expect(notes).toEqual(note === undefined ? [] : [expect.stringMatching(note)])
+  expect(warnings).toEqual(note === undefined ? [] : [expect.stringMatching(note)])
 })

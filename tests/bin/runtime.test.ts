@@ -70,9 +70,9 @@ describe('a command script patched to use a downloaded Node.js runtime', () => {
 
 describe('the parent process that relays signals', () => {
   function relay(script: string) {
-    const code = `import { relay } from ${JSON.stringify(join(ROOT, 'bin/runtime/relay.ts'))}
+    const code = `import { runAsChild } from ${JSON.stringify(join(ROOT, 'bin/runtime/relay.ts'))}
       process.env.WATCHDOG_PID = process.pid
-      await relay(process.execPath, ['--eval', ${JSON.stringify(script)}])`
+      await runAsChild(process.execPath, ['--eval', ${JSON.stringify(script)}])`
     return startChild(NODE, ['--input-type=module', '--eval', code], { group: true })
   }
   const STAY = 'console.log("pid", process.pid); setTimeout(() => {}, 60_000)'

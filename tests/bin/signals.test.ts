@@ -5,7 +5,7 @@ import { SignalHandlers } from '../../bin/muster/programs/signals.ts'
 test('only the second SIGTERM cuts the shutdown short, even if the program has already exited', () => {
   const again = vi.fn()
   using signals = new SignalHandlers()
-  signals.stop({ ending: AbortSignal.abort(), settings: {}, stop() {} }, again)
+  signals.onStopSignal({ shutdownSignal: AbortSignal.abort(), settings: {}, stop() {} }, again)
   const handler = process.listeners('SIGTERM').at(-1)
   handler('SIGTERM')
   expect(again).not.toHaveBeenCalled()

@@ -1,7 +1,7 @@
 /** Tests discovery of a service's instances in every readable layout, both once and as they change. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../../src/catalog/discover.ts'
-import { keysOf } from '../../src/catalog/layouts/keys.ts'
+import { registrationKeysOf } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
 import { makeInstance, renderRecord, type ServiceInstance } from '../../src/catalog/record.ts'
 import type { Keys } from '../../src/client/keys/keys.ts'
@@ -21,7 +21,7 @@ async function announce(
   what: ServiceInstance,
   layout: LayoutName,
 ): Promise<void> {
-  for (const { path, value } of keysOf(what, [layout], PLACE)) await direct.set(path, value)
+  for (const { path, value } of registrationKeysOf(what, [layout], PLACE)) await direct.set(path, value)
 }
 
 /** Follows until the test is over; every list that it tells. */

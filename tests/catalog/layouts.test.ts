@@ -1,6 +1,6 @@
 /** Tests the keys that each layout writes for an instance, and how an instance is read back from them. */
 import { describe, expect, test } from 'vitest'
-import { keysOf, parseLayouts } from '../../src/catalog/layouts/keys.ts'
+import { parseLayouts, registrationKeysOf } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
 import { readInstance } from '../../src/catalog/layouts/services.ts'
 import { makeInstance, renderRecord, type ServiceInstance } from '../../src/catalog/record.ts'
@@ -9,7 +9,7 @@ const place = { prefix: '/services', domain: 'Cluster.Local', exposedPort: 80 }
 const api = makeInstance({ name: 'api', id: 'web1:api:80', host: '10.0.0.5', port: 32_768, ttl: 30 })
 
 function shown(instance: ServiceInstance, ...layouts: readonly LayoutName[]): readonly string[] {
-  return keysOf(instance, layouts, place).map(({ path, value, kind }) => `${kind} ${path} ${value}`)
+  return registrationKeysOf(instance, layouts, place).map(({ path, value, kind }) => `${kind} ${path} ${value}`)
 }
 
 describe('keys written for an instance', () => {
@@ -23,7 +23,7 @@ describe('keys written for an instance', () => {
   test.each(['critical', 'draining'] as const)(
     'the registrator layout writes only the record, and no address, for a %s instance',
     (status) => {
-      const paths = keysOf({ ...api, status }, ['registrator'], place).map(({ path }) => path)
+      const paths = registrationKeysOf({ ...api, status }, ['registrator'], place).map(({ path }) => path)
       expect(paths).toEqual(['/services/api/_meta/web1:api:80'])
     },
   )
@@ -38,7 +38,7 @@ describe('keys written for an instance', () => {
 
   test('the skydns2 layout shortens long ids to distinct labels of at most 63 characters', () => {
     const label = (id: string): string =>
-      keysOf({ ...api, id }, ['skydns2'], place)[0]
+      registrationKeysOf({ ...api, id }, ['skydns2'], place)[0]
         ?.path.split('/')
         .at(-1) ?? ''
     const [a, b] = [label(`${'x'.repeat(80)}:1`), label(`${'x'.repeat(80)}:2`)]
@@ -71,7 +71,7 @@ describe('keys written for an instance', () => {
 
   test('layouts other than registrator write no keys for a critical instance', () => {
     const all: readonly LayoutName[] = ['json', 'skydns2', 'backends', 'vulcand', 'traefik1']
-    expect(keysOf({ ...api, status: 'critical' }, all, place)).toEqual([])
+    expect(registrationKeysOf({ ...api, status: 'critical' }, all, place)).toEqual([])
   })
 
   test('parseLayouts removes duplicates and rejects unknown or conflicting layouts', () => {

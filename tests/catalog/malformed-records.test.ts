@@ -1,14 +1,14 @@
 /** Tests that a malformed record does not break responses about other instances, in any consumer of the catalog. */
 import { decode } from 'dns-packet'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Pool } from '../../src/agents/ambassador/pool.ts'
+import { BackendPool } from '../../src/agents/ambassador/pool.ts'
 import { AddressResolver } from '../../src/agents/dns/addresses.ts'
-import { followedStore } from '../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../src/agents/dns/settings.ts'
-import { SILENT } from '../../src/agents/log.ts'
+import { SILENT_LOG } from '../../src/agents/log.ts'
 import { formatAddress } from '../../src/catalog/names.ts'
-import { readAllServices } from '../../src/catalog/reading.ts'
+import { readAllServices } from '../../src/catalog/read-services.ts'
 import { parseRecord } from '../../src/catalog/record.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import { startServer } from '../../src/entry/server.ts'
@@ -56,8 +56,8 @@ test('the Consul API, the client, metrics and DNS still return valid output when
 
   const dns = await DnsServer.open(
     resolveDnsSettings({ listen: '127.0.0.1:0' }),
-    followedStore(client, '/services', SILENT),
-    SILENT,
+    createFollowedStore(client, '/services', SILENT_LOG),
+    SILENT_LOG,
   )
   onTestFinished(() => dns.close())
   const ask = async (type) =>
@@ -73,7 +73,7 @@ test('the Consul API, the client, metrics and DNS still return valid output when
 })
 
 test('the ambassador balances load again once huge weights are corrected', () => {
-  const pool = new Pool('round-robin', 1000)
+  const pool = new BackendPool('round-robin', 1000)
   const weigh = (weight) =>
     pool.replace(['a', 'b'].map((id) => parseRecord('web', id, JSON.stringify({ host: id, port: 80, weight }))))
   const next = () => pool.choose(0, new Set(), 0).id
@@ -86,9 +86,9 @@ test('the ambassador balances load again once huge weights are corrected', () =>
 test('a hanging DNS lookup of one host does not block the addresses of the other hosts', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const addresses = new AddressResolver({ isAuthoritative: () => false, lookUp: () => new Promise(() => {}) })
+  const addresses = new AddressResolver({ isAuthoritative: () => false, resolveExternal: () => new Promise(() => {}) })
   const endpoints = ['hangs.test', '10.0.0.5'].map((host) => ({ host, weight: 1, priority: 1, ttl: 1 }))
-  const set = addresses.of({ endpoints, usesPriorities: true }, 4)
+  const set = addresses.addressRecords({ endpoints, usesPriorities: true }, 4)
   await vi.advanceTimersByTimeAsync(1000)
   expect((await set).count).toBe(1)
 })

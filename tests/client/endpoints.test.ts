@@ -112,39 +112,39 @@ describe('endpoint selection', () => {
 describe('updates and validation of the endpoint list', () => {
   test('adds and replaces learned endpoints, and always keeps the configured ones', () => {
     const endpoints = new Endpoints([A], 'given')
-    endpoints.learn([B, `${C}/`, A])
+    endpoints.setLearnedUrls([B, `${C}/`, A])
     expect(endpoints.urls.toSorted()).toEqual([A, B, C])
-    endpoints.learn([B])
+    endpoints.setLearnedUrls([B])
     expect(endpoints.urls).toEqual([A, B])
-    endpoints.learn([])
+    endpoints.setLearnedUrls([])
     expect(endpoints.urls).toEqual([A])
   })
 
   test('keeps the backoff state of an endpoint when the list is updated', () => {
     const endpoints = new Endpoints([A, B], 'given')
     endpoints.markFailed(A)
-    endpoints.learn([A, C])
+    endpoints.setLearnedUrls([A, C])
     expect(endpoints.pick([])).toBe(B)
   })
 
   test('stops using the current endpoint when its member leaves the cluster', () => {
     const endpoints = new Endpoints([A], 'given')
-    endpoints.learn([B])
+    endpoints.setLearnedUrls([B])
     endpoints.markHealthy(B)
     expect(endpoints.current).toBe(B)
-    endpoints.learn([C])
+    endpoints.setLearnedUrls([C])
     expect(endpoints.current).toBe(A)
   })
 
   test('ignores invalid learned URLs, and http URLs when the configured endpoints are https', () => {
     const endpoints = new Endpoints(['https://a:1'], 'given')
-    endpoints.learn([B, 'https://b:1', '', 'unix://x', 'ftp://a'])
+    endpoints.setLearnedUrls([B, 'https://b:1', '', 'unix://x', 'ftp://a'])
     expect(endpoints.urls).toEqual(['https://a:1', 'https://b:1'])
   })
 
   test('holds at most ENDPOINTS_MAX endpoints', () => {
     const endpoints = new Endpoints([A], 'given')
-    endpoints.learn(Array.from({ length: 10_000 }, (_, n) => `http://m${n}:1`))
+    endpoints.setLearnedUrls(Array.from({ length: 10_000 }, (_, n) => `http://m${n}:1`))
     expect(endpoints.urls).toHaveLength(ENDPOINTS_MAX)
     const tooMany = Array.from({ length: ENDPOINTS_MAX + 1 }, (_, n) => `http://m${n}:1`)
     expect(() => new Endpoints(tooMany, 'given')).toThrow(RangeError)

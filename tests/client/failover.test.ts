@@ -1,6 +1,6 @@
 /** Tests failover when a server is down, stops responding or belongs to another cluster. All tests use TLS and a token. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { OwnCluster } from '../../src/client/failover/own-cluster.ts'
+import { ClusterGuard } from '../../src/client/failover/cluster-guard.ts'
 import { PollTimeout } from '../../src/client/watch/poll-timeout.ts'
 import { errorOf, eventText } from '../support/odd-server.ts'
 import { secureClientOf, startOfCluster, startSecureOdd } from '../support/secure-odd-server.ts'
@@ -72,7 +72,7 @@ test('two short outages do not add up to a switch to a different cluster', async
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
   let answer: object | undefined
-  const cluster = new OwnCluster({
+  const cluster = new ClusterGuard({
     urls: () => ['a', 'b'],
     isGiven: () => true,
     probe: async () => answer,
@@ -81,7 +81,7 @@ test('two short outages do not add up to a switch to a different cluster', async
   for (const isUp of [true, false, true, false]) {
     answer = isUp ? { identity: { clusterId: 'ours' } } : undefined
     if (isUp) cluster.matches('b', answer.identity)
-    if (!isUp || !cluster.isForeign('a')) expect(await cluster.accepts('a', { clusterId: 'other' })).toBe(false)
+    if (!isUp || !cluster.isForeign('a')) expect(await cluster.acceptsResponse('a', { clusterId: 'other' })).toBe(false)
     await new Promise(setImmediate)
     vi.advanceTimersByTime(10_000)
   }

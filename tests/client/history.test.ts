@@ -8,7 +8,7 @@ const POLLED = { index: 48, events: [], clusterId: 'one' }
 
 /** A cluster that gives one answer to the question whether a server lags. */
 function cluster(answer: () => { readonly index: number; readonly clusterId: string }): Http {
-  return { request: async () => answer(), cluster: { generation: 0 } } as unknown as Http
+  return { request: async () => answer(), clusterGuard: { generation: 0 } } as unknown as Http
 }
 
 function failing(retriable: boolean): Http {

@@ -29,7 +29,7 @@ async function start(answer = async () => {}) {
     vi.useRealTimers()
   })
   await vi.advanceTimersByTimeAsync(1000)
-  http.streams.recordAttempt(true)
+  http.streamSupport.recordAttempt(true)
   http.onRenewed(URLS[0], 30_000)
   const during = async (ms) => {
     asked.length = 0
@@ -43,7 +43,7 @@ const slowly = async () => void vi.advanceTimersByTime(3000)
 
 test('a lean client fetches the member list on only one sync in ten while an event stream is open', async () => {
   const { http, during } = await start()
-  const endStream = http.beginPoll()
+  const endStream = http.acquireWatchSlot()
   expect(await during(10 * ROUND_MS)).toHaveLength(1)
   endStream()
   expect(await during(10 * ROUND_MS)).toHaveLength(10)
@@ -66,7 +66,7 @@ test.for([
     const { http, during } = await start(async (url) => {
       if (url === `${URLS[0]}/watch`) throw (await wait()) ?? new Error('no connection')
     })
-    const ended = http.open({ method: 'GET', target: '/watch', waits: true }).catch(() => {})
+    const ended = http.open({ method: 'GET', target: '/watch', isWatch: true }).catch(() => {})
     await during(4000)
     expect(http.endpoints.current).toBe(current)
     await during(ROUND_MS)

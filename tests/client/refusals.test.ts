@@ -39,7 +39,14 @@ test('an error response without a message is reported by its status alone', asyn
 test('a write fails over to the next member if the first is still starting', async () => {
   const loading = () => ({ phase: 'joining', rows: 0, share: 0, sentence: 'waiting' })
   const log = { debug() {}, info() {}, warn() {}, error() {} }
-  const starting = new LoadingServer({ log, limits: {}, hostWhitelist: [], name: 'm1', version: '', loading })
+  const starting = new LoadingServer({
+    log,
+    limits: {},
+    hostWhitelist: [],
+    name: 'm1',
+    version: '',
+    getProgress: loading,
+  })
   onTestFinished(() => starting.close())
   await starting.clients.listen([new URL('http://127.0.0.1:0')])
   const { client } = await startRig(starting.clients.addresses()[0].origin)

@@ -1,7 +1,7 @@
 /** Tests that a view's folder tree matches its nodes, no matter when the folder tree is first requested. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { foldersOf, ViewTree } from '../../src/client/watch/view.ts'
+import { directoryTreeOf, ViewTree } from '../../src/client/watch/view.ts'
 import { affectsPath } from '../../src/client/watch/watch.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
@@ -23,7 +23,9 @@ test.for(['/', '/a'])('the folder tree of a view of %s matches its nodes after r
         if (!looks) continue
         const nodes = [...view.nodes.values()].filter(({ path }) => path !== top)
         const expected = nodes.map(({ path, dir, value }) => (dir ? path : `${path}=${value}`))
-        expect(flat(foldersOf(top, view.nodes).top, top === '/' ? top : `${top}/`).sort()).toEqual(expected.sort())
+        expect(flat(directoryTreeOf(top, view.nodes).root, top === '/' ? top : `${top}/`).sort()).toEqual(
+          expected.sort(),
+        )
       }
     }),
   )

@@ -3,8 +3,8 @@
  */
 import { expect, test } from 'vitest'
 import type { ClusterMember, ClusterOverview } from '../../console/api/cluster.ts'
-import { startCommand } from '../../console/pages/cluster/command.ts'
 import { findProblems } from '../../console/pages/cluster/findings.ts'
+import { buildStartCommand } from '../../console/pages/cluster/start-command.ts'
 
 function member(name: string, changes: Partial<ClusterMember> = {}): ClusterMember {
   return {
@@ -74,7 +74,7 @@ test('the start command for a new member lists all members and shell-quotes thei
   const cluster = report([member('a'), member('b c'), member('', { ...added, answers: 'silent' })], {
     heartbeatMs: 300,
   })
-  expect(startCommand(cluster, added, "it's")).toBe(
+  expect(buildStartCommand(cluster, added, "it's")).toBe(
     [
       "musterd --name 'it'\\''s' --initial-cluster-state existing",
       "--initial-cluster 'a=http://a:2380,b c=http://b c:2380,it'\\''s=http://10.0.0.4:2380'",

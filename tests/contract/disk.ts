@@ -9,7 +9,7 @@ import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import { decodeCommand } from '../../src/store/commands/command-codec.ts'
-import { receiveState } from '../../src/store/saving/snapshot.ts'
+import { receiveSnapshot } from '../../src/store/saving/snapshot.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { ME, makeEntry, setCommand } from '../replica/builders.ts'
 import { chunksOf, loneState } from '../support/saved-store.ts'
@@ -127,7 +127,7 @@ function stateContract(makePlace: MakePlace): void {
       expect([await rig.commit(entries(1, 3, 1)), await rig.commit(entries(4, 5, 1), isWhole)]).toEqual([true, true])
       await rig.disk.write({ metadata: {}, entries: entries(6, 7, 1) }, true)
       const { raft, store } = await rig.restart()
-      expect([store.digest(), store.marks]).toEqual([rig.store.digest(), rig.store.marks])
+      expect([store.digest(), store.stateMeta]).toEqual([rig.store.digest(), rig.store.stateMeta])
       expect([raft.membership, raft.entries.length]).toEqual([MEMBERSHIP, 7])
       expect(store.history.inMemory()).toEqual(rig.store.history.inMemory())
       expect([await rig.disk.read(2), await rig.disk.read(6)]).toMatchObject([[{ index: 2 }, { index: 3 }], []])
@@ -141,10 +141,11 @@ function stateContract(makePlace: MakePlace): void {
     const other = new StoreRig()
     for (let at = 0; at < 20; at += 1) other.do(command.set(`/other/${at}`, 'v'))
     const staging = rig.disk.stage(false)
-    const store = await receiveState(chunksOf(other.store), staging)
+    const store = await receiveSnapshot(chunksOf(other.store), staging)
     const generation = await staging.finish({ ...store.captureCheckpoint(), membership: MEMBERSHIP })
     const { hardState, logStart } = loneState(store).raft
-    const switchOver = () => rig.disk.write({ metadata: { hardState, logStart, generation }, startsAnew: true }, true)
+    const switchOver = () =>
+      rig.disk.write({ metadata: { hardState, logStart, generation }, discardsEarlierEntries: true }, true)
     return { rig, other, switchOver }
   }
 

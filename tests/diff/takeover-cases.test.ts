@@ -28,7 +28,7 @@ withEtcd('keys of API 3 count until the last of them is deleted', async () => {
   }
   const usesApi3 = async (): Promise<boolean> => {
     await life.stop('stop')
-    return (await readEtcd(life.first.dataDir)).usesApi3
+    return (await readEtcd(life.first.dataDir)).hasV3Keys
   }
   await ask('put', { key: btoa('a'), value: btoa('the oldest') })
   // Many pages, some of which run over.

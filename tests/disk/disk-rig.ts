@@ -56,7 +56,7 @@ export async function eventsOn(history: HistoryReader, clearedTo: number): Promi
   const all: Event[] = []
   for (;;) {
     const events = await history.read((all.at(-1)?.index ?? clearedTo) + 1)
-    assert(!('lostTo' in events), `events are lost: ${JSON.stringify(events)}`)
+    assert(!('lostUpToIndex' in events), `events are lost: ${JSON.stringify(events)}`)
     if (events.length === 0) return all
     all.push(...events)
   }
@@ -91,7 +91,7 @@ export class DiskRig {
   async save(isWhole = false): Promise<void> {
     const cut = this.store.captureCheckpoint(isWhole)
     assert(await this.disk.checkpoint({ ...cut, membership: MEMBERSHIP }), 'the checkpoint is saved')
-    cut.saved()
+    cut.markSaved()
   }
 
   /** Writes a checkpoint, gives up the log that it holds, and waits until the files are deleted. */

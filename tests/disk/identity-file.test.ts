@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { IdentityFile, type IdentityRecord, readIdentityFile, writeIdentityFile } from '../../src/disk/identity-file.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { singleMemberBindings } from '../../src/replica/membership/binding-table.ts'
-import { bootstrap } from '../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../src/replica/start/bootstrap.ts'
 import { eventually } from '../support/eventually.ts'
 import { RecordedLog } from '../support/peer-members.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -35,9 +35,9 @@ test('reads the identity file back as written, and reports it as unreadable if a
 
 test('updates the identity file when a member is added', async () => {
   const directory = await scratchDir()
-  const { raft, store } = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
+  const { raft, store } = bootstrapState([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
   const roster = { data: singleMemberBindings('f1', raft.identity.memberId, 'd1') }
-  const keeper = new IdentityFile({ directory, ...raft.identity, store, roster, log: new RecordedLog() })
+  const keeper = new IdentityFile({ directory, ...raft.identity, store, bindingTable: roster, log: new RecordedLog() })
   onTestFinished(() => keeper.stop())
   const noted = async () => {
     const note = await readIdentityFile(directory)

@@ -99,7 +99,7 @@ test('drops a torn log record or checkpoint, and keeps all earlier data', {
         expect(disk.needsRepair).toBe(false)
         await again.save()
         expect(await eventsOn(disk, 0)).toHaveLength(again.store.storeIndex)
-        expect(await disk.verify(async () => {})).toEqual({ damage: undefined, lostTo: 0 })
+        expect(await disk.verify(async () => {})).toEqual({ damage: undefined, lostUpToIndex: 0 })
       } catch (error) {
         throw new Error(`TEST_SEED=${SEED}, cut ${cut}`, { cause: error })
       } finally {

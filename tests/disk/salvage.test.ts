@@ -40,7 +40,7 @@ async function stopped(bounds: Partial<Bounds> = {}, valueBytes = 256) {
 async function salvaged(directory: string): Promise<ReadonlyMap<string, string>> {
   await expect(LoneMember.start(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
   const remains = await readSalvageableData(directory)
-  expect(remains.lost).toBeGreaterThan(0)
+  expect(remains.corruptCount).toBeGreaterThan(0)
   const { store } = mergeSalvageableData(remains, Date.now())
   return valuesOf(store)
 }
@@ -133,7 +133,7 @@ test('after a lost log record, every other write keeps its index and its outcome
 
 test('reports the keys that may be wrong after a lost record if the log has no recorded outcomes', async () => {
   const { before, remains } = await withHole()
-  const { store, doubtful } = mergeSalvageableData({ ...remains, steps: new Map() }, Date.now())
+  const { store, doubtful } = mergeSalvageableData({ ...remains, indexSteps: new Map() }, Date.now())
   const [was, is] = [valuesOf(before), valuesOf(store)]
   const differing = [...was.keys(), ...is.keys()].filter((key) => was.get(key) !== is.get(key))
   expect(differing).toEqual(expect.arrayContaining(['/counter', '/lock']))

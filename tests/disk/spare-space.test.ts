@@ -7,7 +7,7 @@ import { command } from '../support/store-rig.ts'
 import { DiskRig } from './disk-rig.ts'
 
 const MIB = 1024 ** 2
-const SHORT = { freeBytes: 20 * MIB, allBytes: 64 * MIB }
+const SHORT = { freeBytes: 20 * MIB, totalBytes: 64 * MIB }
 
 test('runs a compaction before queued checkpoints when disk space is low', async () => {
   const files = new MemoryFiles()
@@ -39,7 +39,7 @@ test.for([
     const order: string[] = []
     const scrubEnd = Promise.withResolvers<void>()
     const scrub = spare.runExclusive(() => scrubEnd.promise.then(() => order.push('scrub')))
-    const checkpoint = spare.waitIfShort().then(() => order.push('checkpoint'))
+    const checkpoint = spare.waitIfLowOnSpace().then(() => order.push('checkpoint'))
     await nextPass()
     const compaction = spare.runExclusive(() => nextPass().then(() => order.push('compaction')))
     scrubEnd.resolve()

@@ -13,7 +13,7 @@ import type { Entry } from '../../src/raft/types.ts'
 import type { LogMetadataChanges, LogWrite } from '../../src/replica/disk.ts'
 import { encodeCommand } from '../../src/store/commands/command-codec.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
-import { receiveState, sendState } from '../../src/store/saving/snapshot.ts'
+import { encodeSnapshot, receiveSnapshot } from '../../src/store/saving/snapshot.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { type Chance, MemoryFiles } from '../support/memory-files.ts'
 import { SEED, sized } from '../support/search.ts'
@@ -102,9 +102,9 @@ class Run {
     assert(store.appliedIndex >= Math.max(this.#checkedIndex, startIndex), 'a checkpoint that was answered is there')
     assert(store.appliedIndex <= commitIndex && !this.#disk.needsRepair, 'nothing is applied early, or damaged')
     const model = modelAt(version, store.appliedIndex)
-    assert.deepEqual([store.digest(), store.marks], [model.digest(), model.marks])
+    assert.deepEqual([store.digest(), store.stateMeta], [model.digest(), model.stateMeta])
     assert.deepEqual(await eventsOn(this.#disk, store.history.clearedTo), model.history.inMemory())
-    assert.deepEqual(await this.#disk.verify(async () => {}), { damage: undefined, lostTo: 0 })
+    assert.deepEqual(await this.#disk.verify(async () => {}), { damage: undefined, lostUpToIndex: 0 })
     this.seen.segmentsOfHistory += this.#referredSegments()
     this.#versions = [version]
     this.#savedIndex = startIndex
@@ -176,10 +176,10 @@ class Run {
     const snapshots = this.seen.snapshots
     const isSwitching = this.#busy.has('snapshot')
     assert(await this.#disk.checkpoint({ ...cut, membership: MEMBERSHIP }), 'the checkpoint is saved')
-    cut.saved()
-    this.#savedIndex = Math.max(this.#savedIndex, cut.marks.appliedIndex)
+    cut.markSaved()
+    this.#savedIndex = Math.max(this.#savedIndex, cut.stateMeta.appliedIndex)
     // Beside a snapshot it may belong to a state that the log does not name, yet or any more.
-    if (!isSwitching && snapshots === this.seen.snapshots) this.#checkedIndex = cut.marks.appliedIndex
+    if (!isSwitching && snapshots === this.seen.snapshots) this.#checkedIndex = cut.stateMeta.appliedIndex
   }
 
   async #trim(): Promise<void> {
@@ -207,21 +207,21 @@ class Run {
     const index = entries.length - this.#random.below(entries.length - this.#latest.commitIndex)
     const image = modelAt({ ...this.#latest, entries }, index).captureImage()
     const staging = this.#disk.stage(false)
-    const staged = await receiveState(
-      sendState(image, { read: async () => [] }, async () => {}),
+    const staged = await receiveSnapshot(
+      encodeSnapshot(image, { read: async () => [] }, async () => {}),
       staging,
       OPTIONS,
     )
     const cut = staged.captureCheckpoint()
     const generation = await staging.finish({ ...cut, membership: MEMBERSHIP })
-    cut.saved()
+    cut.markSaved()
     if (this.#random.below(4) === 0) return staging.discard()
     this.#store.install(staged)
     this.#savedIndex = index
     this.seen.snapshots += 1
     const facts = { generation, logStart: startAt(index, staged.appliedTerm) }
     const change = { entries: entries.slice(0, index), term, commitIndex: index, startIndex: index }
-    await this.#write(change, { metadata: facts, startsAnew: true })
+    await this.#write(change, { metadata: facts, discardsEarlierEntries: true })
   }
 }
 

@@ -24,6 +24,6 @@ test('returns undefined without an error for a missing directory', async () => {
 
 test('uses frsize as the block size, and falls back to bsize if frsize is missing or 0', () => {
   const counts = { bavail: 10, blocks: 100, bsize: 1024 * 1024 }
-  expect(toDiskSpace({ ...counts, frsize: 4096 })).toEqual({ freeBytes: 40_960, allBytes: 409_600 })
+  expect(toDiskSpace({ ...counts, frsize: 4096 })).toEqual({ freeBytes: 40_960, totalBytes: 409_600 })
   for (const told of [counts, { ...counts, frsize: 0 }]) expect(toDiskSpace(told).freeBytes).toBe(10 * 1024 * 1024)
 })

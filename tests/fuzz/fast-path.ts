@@ -88,14 +88,14 @@ async function agree(reader: FastPathParser, text: string): Promise<void> {
   const ours = reader.read(Buffer.from(text, 'latin1'))
   if (ours === undefined || ours.missingBytes > MISSING_BYTES_MAX) return
   const whole = text + 'x'.repeat(ours.missingBytes ?? 0)
-  const [first, ...later] = await readByNode(ours.isLast ? [whole] : [whole, NEXT])
+  const [first, ...later] = await readByNode(ours.closesConnection ? [whole] : [whole, NEXT])
   // On a detour Node.js may refuse the request. It then keeps the connection.
   if (first === undefined && ours.kind === 'routed') return
   assert.ok(first?.message.complete, 'Node.js sees no whole request')
-  assert.equal(first.isLast, ours.isLast)
+  assert.equal(first.isLast, ours.closesConnection)
   assert.deepEqual(
     later.map(({ message }) => `${message.method} ${message.url}`),
-    ours.isLast ? [] : ['GET /next'],
+    ours.closesConnection ? [] : ['GET /next'],
   )
   if (!('body' in ours)) return
   const { method, url, headers } = first.message

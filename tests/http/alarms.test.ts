@@ -32,7 +32,7 @@ test('an alarm makes the member unhealthy and appears in /health, the status and
   expect(health.status).toBe(503)
   expect(JSON.parse(health.body)).toEqual({ health: 'false', reason: 'ALARM MUSTER_DATA_DIFFERS' })
   expect(JSON.parse((await http.ask('GET', '/muster/v1/status')).body)).toMatchObject({ alarms: [alarm] })
-  const metrics = new Metrics({ ofProcess: false })
+  const metrics = new Metrics({ collectProcessMetrics: false })
   registerMemberMetrics(metrics, http.member, () => 0)
   expect(await metrics.text()).toContain('muster_alarm{code="MUSTER_DATA_DIFFERS"} 1')
 })

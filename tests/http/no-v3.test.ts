@@ -24,9 +24,9 @@ test("a member's 404 explains that there is no v3 API, only for the /v3, /v3beta
 test('a proxy forwards the 404 that explains that there is no v3 API', async () => {
   const { url } = await startRig()
   const proxy = new ProxyServer({
-    ...{ isReadonly: false, peerUrls: [url], failureWaitMs: 60_000, refreshMs: 60_000, probeMs: 600_000 },
-    ...{ dialMsMax: 5000, writeMsMax: 5000, readMsMax: 0, responseMsMax: 10_000 },
-    list: async () => ({ members: [{ peerURLs: [url], clientURLs: [url] }] }),
+    ...{ isReadonly: false, peerUrls: [url], failureWaitMs: 60_000, refreshIntervalMs: 60_000, probeMs: 600_000 },
+    ...{ dialTimeoutMs: 5000, writeTimeoutMs: 5000, readTimeoutMs: 0, responseTimeoutMs: 10_000 },
+    fetchMemberList: async () => ({ members: [{ peerURLs: [url], clientURLs: [url] }] }),
     saveCluster() {},
     log: { debug() {}, info() {}, warn() {}, error() {} },
   })

@@ -26,7 +26,7 @@ class World {
     this.settings = {
       check: random.pick(['none', 'for rollouts', 'always', 'always']),
       lingerMs: random.pick([0, 50]),
-      ...{ startMs: 300, unlistMs: 70, killMs: 200, abandonMs: 90, stopSignal: 'SIGTERM' },
+      ...{ startTimeoutMs: 300, unlistTimeoutMs: 70, killTimeoutMs: 200, abandonTimeoutMs: 90, stopSignal: 'SIGTERM' },
     }
     this.life = new Lifecycle(this.settings)
   }
@@ -51,10 +51,10 @@ class World {
   signal({ signal }) {
     const { program, address, settings, nowMs } = this
     if (signal === 'SIGKILL')
-      return assert(nowMs >= program.stoppedMs + settings.killMs, 'killed only after the timeout')
+      return assert(nowMs >= program.stoppedMs + settings.killTimeoutMs, 'killed only after the timeout')
     const isForced = signal === 'SIGINT' && this.forces-- > 0
     if (address !== undefined) {
-      const goneMs = Math.min(address.goneMs ?? Infinity, (address.unlistedMs ?? Infinity) + settings.unlistMs)
+      const goneMs = Math.min(address.goneMs ?? Infinity, (address.unlistedMs ?? Infinity) + settings.unlistTimeoutMs)
       assert(
         nowMs >= goneMs + (isForced ? 0 : settings.lingerMs),
         'never stopped while listed, unless the store is away',
@@ -92,7 +92,7 @@ class World {
 
   check({ id, program }, status) {
     if (id === this.checks.at(-1).id) program.passes = status !== 'critical'
-    this.give({ kind: 'checked', id, health: { status, output: status, isGood: status !== 'critical' } })
+    this.give({ kind: 'checked', id, health: { status, output: status, isSuccess: status !== 'critical' } })
   }
 
   exit(status, mayRecover) {
@@ -108,7 +108,7 @@ class World {
   stop(isDelivered) {
     this.isStopAsked = true
     if (isDelivered && this.program) this.program.stoppedMs ??= this.nowMs
-    this.give({ kind: 'stop', isDelivered })
+    this.give({ kind: 'stop', isAlreadySignalled: isDelivered })
   }
 
   /** The machine gets only the ticks that it has asked for. */
@@ -149,7 +149,7 @@ class World {
 
   /** With a store that never answers again. */
   finish() {
-    const { unlistMs, lingerMs, killMs, abandonMs } = this.settings
+    const { unlistTimeoutMs: unlistMs, lingerMs, killTimeoutMs: killMs, abandonTimeoutMs: abandonMs } = this.settings
     this.isCalm = true
     if (!this.isDeregistered && !this.program?.isForeign) {
       this.give({ kind: 'hold', isHeld: false })

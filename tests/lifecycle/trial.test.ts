@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest'
 import { Lifecycle } from '../../src/lifecycle/lifecycle.ts'
 
-const checked = (status, isGood) => ({ kind: 'checked', id: 1, health: { status, isGood, output: 'status 503' } })
+const checked = (status, isGood) => ({
+  kind: 'checked',
+  id: 1,
+  health: { status, isSuccess: isGood, output: 'status 503' },
+})
 const INPUTS = {
   good: checked('passing', true),
   blip: checked('passing', false),
@@ -26,11 +30,11 @@ test.each([
 ])(
   'with health check mode "%s" and a 100 ms settle time, the trial inputs %s produce %j',
   (check, script, expected) => {
-    const life = new Lifecycle({ check, startMs: 1000, unlistMs: 0, lingerMs: 0 })
+    const life = new Lifecycle({ check, startTimeoutMs: 1000, unlistTimeoutMs: 0, lingerMs: 0 })
     life.step({ kind: 'version' }, 0)
     life.step({ kind: 'trial', settleMs: 100 }, 0)
     const outputs = [...script.matchAll(/(\w+)@(\d+)/g)].flatMap(([, name, ms]) => life.step(INPUTS[name], Number(ms)))
-    expect(outputs.flatMap(({ kind, failure = 'passed' }) => ({ verdict: failure, end: kind })[kind] ?? [])).toEqual(
+    expect(outputs.flatMap(({ kind, failure = 'passed' }) => ({ trialEnded: failure, end: kind })[kind] ?? [])).toEqual(
       expected,
     )
   },

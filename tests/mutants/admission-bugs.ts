@@ -18,7 +18,7 @@ const BUGS: readonly Bug[] = [
   {
     name: 'an empty member that hears nobody takes that for a first start',
     file: CHARTER,
-    find: 'if (size === 1) return { chosen: newConfig }',
+    find: 'if (memberCount === 1) return { chosen: newConfig }',
     put: 'if (others.length === 0) return { chosen: newConfig }',
     risks: 'progress',
   },
@@ -56,8 +56,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'the roster is not written to the disk',
     file: 'src/replica/iteration/disk-write.ts',
-    find: 'if (roster !== undefined) metadata.roster',
-    put: 'if (roster?.hadOlder === true) metadata.roster',
+    find: 'if (bindings !== undefined) metadata.roster',
+    put: 'if (bindings?.hadOlder === true) metadata.roster',
     risks: 'data',
     test: 'tests/replica/membership/binding-table.test.ts',
   },
@@ -71,7 +71,7 @@ const BUGS: readonly Bug[] = [
   {
     name: 'a member that was away while its leader moved does not find it again',
     file: 'src/server/cluster/handshakes.ts',
-    find: '    members.suggestUrls(from, peerUrls)\n',
+    find: '    members.setExtraUrls(from, peerUrls)\n',
     put: '',
     risks: 'progress',
     test: 'tests/server/cluster/handshakes.test.ts',
@@ -114,8 +114,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'only the sitting leader knows that a member was rolled back',
     file: 'src/replica/membership/members.ts',
-    find: 'if (lostVoter !== undefined) this.bindings.markRolledBack(lostVoter)',
-    put: 'if (lostVoter !== undefined) this.#lost.add(lostVoter)',
+    find: 'if (voterWithDataLoss !== undefined) this.bindings.markRolledBack(voterWithDataLoss)',
+    put: 'if (voterWithDataLoss !== undefined) this.#reportedRolledBack.add(voterWithDataLoss)',
     risks: 'data',
   },
 ]

@@ -14,8 +14,8 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'a write is answered before its record is synced',
     file: LOG,
-    find: 'await (this.#tail as AppendFile).append(bytes)',
-    put: 'void (this.#tail as AppendFile).append(bytes)',
+    find: 'await (this.#tail callerAs AppendFile).append(bytes)',
+    put: 'void (this.#tail callerAs AppendFile).append(bytes)',
     risks: 'data',
     test: LOG_TEST,
   },
@@ -54,7 +54,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'a log that ends before its mark is served',
     file: RECOVER,
-    find: 'Math.max(markCount, ',
+    find: 'Math.max(syncMarkCount, ',
     put: 'Math.max(0, ',
     risks: 'data',
     test: RECOVER_TEST,
@@ -86,7 +86,7 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'the proof of a checkpoint is not checked',
     file: 'src/disk/checkpoint/read.ts',
-    find: '!proof.equals(head.nodes) || ',
+    find: '!treeChecksum.equals(header.nodes) || ',
     put: '',
     risks: 'data',
     test: 'tests/disk/checkpoint/read.test.ts',
@@ -94,8 +94,8 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'the scrub takes an older checkpoint for the last one',
     file: 'src/disk/verify.ts',
-    find: 'marks.appliedIndex >= savedIndex',
-    put: 'marks.appliedIndex >= 0',
+    find: 'stateMetadata.appliedIndex >= savedIndex',
+    put: 'stateMetadata.appliedIndex >= 0',
     risks: 'data',
     test: 'tests/server/health/scrub.test.ts',
   },

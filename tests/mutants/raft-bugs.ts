@@ -145,8 +145,8 @@ const ENTRIES: readonly Bug[] = [
   {
     name: 'a leader counts entries that its own disk does not have',
     file: LEADER,
-    find: 'matches.push(state.progress.get(voter)?.matchIndex ?? 0)',
-    put: 'matches.push(voter === state.id ? log.lastIndex : (state.progress.get(voter)?.matchIndex ?? 0))',
+    find: 'matchIndexes.push(state.progress.get(voter)?.matchIndex ?? 0)',
+    put: 'matchIndexes.push(voter === state.id ? log.lastIndex : (state.progress.get(voter)?.matchIndex ?? 0))',
     risks: 'data',
   },
   {
@@ -231,8 +231,8 @@ const ENTRIES: readonly Bug[] = [
   {
     name: 'a leader does not look for the place where the logs agree',
     file: PROGRESS,
-    find: 'Math.max(Math.min(rejectedIndex, agreeIndex + 1), this.matchIndex + 1)',
-    put: 'Math.max(Math.min(rejectedIndex + 1, agreeIndex + 1 + rejectedIndex), this.matchIndex + 1)',
+    find: 'Math.max(Math.min(rejectedIndex, hintIndex + 1), this.matchIndex + 1)',
+    put: 'Math.max(Math.min(rejectedIndex + 1, hintIndex + 1 + rejectedIndex), this.matchIndex + 1)',
     risks: 'progress',
   },
   {
@@ -245,8 +245,8 @@ const ENTRIES: readonly Bug[] = [
   {
     name: 'a probe that was lost is never repeated',
     file: PROGRESS,
-    find: '    this.mayRepeat = false\n    this.probeSent = false\n',
-    put: '    this.mayRepeat = false\n',
+    find: '    this.awaitsHeartbeatReply = false\n    this.probeSent = false\n',
+    put: '    this.awaitsHeartbeatReply = false\n',
     risks: 'progress',
   },
   {
@@ -295,7 +295,7 @@ const CHANGES: readonly Bug[] = [
   {
     name: 'a second change of the members is taken while one is in the log',
     file: LEADER,
-    find: 'return hasCommittedInTerm(state) && state.membershipIndex <= state.log.appliedIndex',
+    find: 'return hasCommittedInTerm(state) && state.pendingMembershipIndex <= state.log.appliedIndex',
     put: 'return hasCommittedInTerm(state)',
     risks: 'data',
     seenToo: 'tests/raft/leader.test.ts',
@@ -303,8 +303,8 @@ const CHANGES: readonly Bug[] = [
   {
     name: 'members are changed before the leader has committed in its term',
     file: LEADER,
-    find: 'return hasCommittedInTerm(state) && state.membershipIndex <= state.log.appliedIndex',
-    put: 'return state.membershipIndex <= state.log.appliedIndex',
+    find: 'return hasCommittedInTerm(state) && state.pendingMembershipIndex <= state.log.appliedIndex',
+    put: 'return state.pendingMembershipIndex <= state.log.appliedIndex',
     risks: 'data',
     seenToo: 'tests/raft/leader.test.ts',
   },
@@ -319,16 +319,16 @@ const CHANGES: readonly Bug[] = [
   {
     name: 'copies of members without a vote count for a majority',
     file: LEADER,
-    find: 'for (const voter of state.membership.voters) matches.push(state.progress.get(voter)?.matchIndex ?? 0)',
-    put: 'for (const { matchIndex } of state.progress.values()) matches.push(matchIndex)',
+    find: 'for (const voter of state.membership.voters) matchIndexes.push(state.progress.get(voter)?.matchIndex ?? 0)',
+    put: 'for (const { matchIndex } of state.progress.values()) matchIndexes.push(matchIndex)',
     risks: 'data',
     seenToo: 'tests/raft/leader.test.ts',
   },
   {
     name: 'a member that was demoted never stands',
     file: STATE,
-    find: '(isVoter(membership, id) || (isLeaving && isMember(membership, id)))',
-    put: '(isVoter(membership, id) || (isLeaving && !isMember(membership, id)))',
+    find: '(isVoter(membership, id) || (isDemoted && isMember(membership, id)))',
+    put: '(isVoter(membership, id) || (isDemoted && !isMember(membership, id)))',
     risks: 'progress',
     seenToo: 'tests/raft/scripts.test.ts',
   },
@@ -354,8 +354,8 @@ const READS_AND_CLOCK: readonly Bug[] = [
   {
     name: 'a quorum read is answered without asking the others',
     file: READS,
-    find: 'if (majorityIndex(matches) >= reads.round) finishRound(state)',
-    put: 'if (majorityIndex(matches) >= 0) finishRound(state)',
+    find: 'if (majorityIndex(confirmedRounds) >= reads.round) finishReadRound(state)',
+    put: 'if (majorityIndex(confirmedRounds) >= 0) finishReadRound(state)',
     risks: 'data',
     seenToo: 'tests/raft/reads.test.ts',
   },

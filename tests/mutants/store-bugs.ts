@@ -34,14 +34,14 @@ const KEYS: readonly Bug[] = [
   {
     name: 'keys that were read from the disk have no deadline',
     file: KEYSPACE,
-    find: '    if (node.deadlineMs !== 0) this.due.add(node)\n    return found',
+    find: '    if (node.deadlineMs !== 0) this.expiryHeap.add(node)\n    return found',
     put: '    return found',
     risks: 'data',
   },
   {
     name: 'the rows of a removed directory stay',
     file: KEYSPACE,
-    find: 'this.#changed.removeBelow(node)',
+    find: 'this.#changed.recordRemovedDirectory(node)',
     put: 'this.#changed.bytes += 0',
     risks: 'data',
   },
@@ -139,7 +139,7 @@ const WATCHERS: readonly Bug[] = [
   {
     name: 'watchers do not look back after a snapshot was installed',
     file: MACHINE,
-    find: '    this.watchers.resume(missedFrom)\n',
+    find: '    this.watchers.catchUpFrom(missedFrom)\n',
     put: '',
     risks: 'data',
   },
@@ -153,7 +153,7 @@ const WATCHERS: readonly Bug[] = [
   {
     name: 'events leave memory before they are saved',
     file: 'src/store/events/history.ts',
-    find: '      if ((this.#events[this.#head] as Event).index > this.#savedTo) return\n',
+    find: '      if ((this.#events[this.#head] callerAs Event).index > this.#savedTo) return\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/store/events/history.test.ts',

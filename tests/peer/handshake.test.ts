@@ -88,7 +88,7 @@ describe('handshake request', () => {
   test('is accepted from a 1.3.0 member until the cluster uses feature level 4 (fences)', () => {
     const released = { ...fromAlice, 'muster-protocol': '1-3' }
     const at = (inUse: number) =>
-      checkHandshakeRequest(released, { ...bob, levels: { inUse, agreed: 4, supported: 4 } }, everybody)
+      checkHandshakeRequest(released, { ...bob, featureLevels: { inUse, agreed: 4, supported: 4 } }, everybody)
     expect([at(1), at(3)]).toMatchObject([{ protocol: 3 }, { protocol: 3 }])
     expect(at(4)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
   })

@@ -25,7 +25,7 @@ test('fetches the cluster id and the member list from a peer', async () => {
   closers.push(() => member.close())
   expect(await fetchListing(member.url, undefined, 5000)).toEqual({
     clusterId: 'c1',
-    roster: member.identity.roster,
+    bindings: member.identity.bindings,
     members: [
       {
         id: 'ffffffffffffff01',

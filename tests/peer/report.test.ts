@@ -14,11 +14,11 @@ import { TcpProxy } from '../support/tcp-proxy.ts'
 async function reporting(isMember = true) {
   const asked: number[] = []
   const port = {
-    report: async (sinceMs: number) => {
+    fetchReport: async (sinceMs: number) => {
       asked.push(sinceMs)
       return REPORT
     },
-    handOver: async () => memberId('c'),
+    transferLeadership: async () => memberId('c'),
   }
   return { asked, ...(await reportingMember('b', port, () => isMember)) }
 }
@@ -33,10 +33,10 @@ function askerOf(...urls: readonly string[]): PeerClient {
 test("a member can repeatedly fetch a peer's report and request a leadership transfer", async () => {
   const { asked, url } = await reporting()
   const member = askerOf(url)
-  expect(await member.report(17, 2_000)).toEqual(REPORT)
-  expect(await member.report(Number.POSITIVE_INFINITY, 2_000)).toEqual(REPORT)
+  expect(await member.fetchReport(17, 2_000)).toEqual(REPORT)
+  expect(await member.fetchReport(Number.POSITIVE_INFINITY, 2_000)).toEqual(REPORT)
   expect(asked).toEqual([17, Number.POSITIVE_INFINITY])
-  expect(await member.handOver(2_000)).toBe('c')
+  expect(await member.transferLeadership(2_000)).toBe('c')
 })
 
 test.each([null, 'waiting'])(
@@ -50,8 +50,8 @@ test.each([null, 'waiting'])(
 test('a non-member can neither fetch a report nor trigger a leadership transfer', async () => {
   const { asked, url } = await reporting(false)
   const member = askerOf(url)
-  expect(await member.report(0, 2_000)).toBeUndefined()
-  expect(await member.handOver(2_000)).toBeUndefined()
+  expect(await member.fetchReport(0, 2_000)).toBeUndefined()
+  expect(await member.transferLeadership(2_000)).toBeUndefined()
   const plain = await fetch(`${url}/muster/v1/peer/report`)
   expect(plain.status).toBe(400)
   expect(asked).toEqual([])
@@ -69,8 +69,8 @@ test('a caller that is not yet a known member gets no report, even if it adverti
 test('the client tries the next URL when a different server responds at the first', async () => {
   const other = await serverThat((_request, response) => response.writeHead(404).end())
   const { url } = await reporting()
-  expect(await askerOf(other).report(0, 2_000)).toBeUndefined()
-  expect(await askerOf(other, url).report(0, 2_000)).toEqual(REPORT)
+  expect(await askerOf(other).fetchReport(0, 2_000)).toBeUndefined()
+  expect(await askerOf(other, url).fetchReport(0, 2_000)).toEqual(REPORT)
 })
 
 test.each([
@@ -88,7 +88,7 @@ test.each([
   ['more than anybody reads', `{"role":"${'x'.repeat(5_000_000)}"}`],
 ])('the client returns no report when the response is invalid: %s', async (_, body) => {
   const url = await serverThat((_request, response) => response.end(body))
-  expect(await askerOf(url).report(0, 2_000)).toBeUndefined()
+  expect(await askerOf(url).fetchReport(0, 2_000)).toBeUndefined()
 })
 
 test('a report request times out when the peer hangs, and the next request succeeds', async () => {
@@ -97,14 +97,14 @@ test('a report request times out when the peer hangs, and the next request succe
     if (!isStuck) response.end(JSON.stringify(REPORT))
   })
   const member = askerOf(url)
-  expect(await member.report(0, 100)).toBeUndefined()
+  expect(await member.fetchReport(0, 100)).toBeUndefined()
   isStuck = false
-  expect(await member.report(0, 2_000)).toEqual(REPORT)
+  expect(await member.fetchReport(0, 2_000)).toEqual(REPORT)
 })
 
 test('a report request times out when the connection is never established', async () => {
   // The TLS handshake hangs, as the TCP handshake does with a machine that is gone.
   const blackHole = await new TcpProxy(() => 0).listen()
   onTestFinished(() => blackHole.close())
-  expect(await askerOf(`https://127.0.0.1:${blackHole.port}`).report(0, 100)).toBeUndefined()
+  expect(await askerOf(`https://127.0.0.1:${blackHole.port}`).fetchReport(0, 100)).toBeUndefined()
 })

@@ -110,7 +110,7 @@ describe('an incompatible peer', () => {
     a.meet(b)
     await eventually('a is told', () => a.transport.status()[0]?.lastFailure?.code === code)
     expect(b.log.matching('warn', code)).toHaveLength(1)
-    expect(b.server.connected()).toEqual([])
+    expect(b.server.connectedMembers()).toEqual([])
   })
 
   test('gets MUSTER_PEER_WRONG_MEMBER when it dials the URL of a different member', async () => {
@@ -150,7 +150,7 @@ describe('an unknown client', () => {
     ['half a request', 'GET /muster/v1/peer/stream HTTP/1.1\r\nhost: x\r\n'],
     ['a single byte', 'G'],
   ])('is disconnected after a timeout if it sends %s', async (_what, text) => {
-    const { a, fine } = await pair({ limits: { requestHeadMs: 100 } })
+    const { a, fine } = await pair({ limits: { headersTimeoutMs: 100 } })
     const stranger = new Stranger(a)
     if (text !== '') stranger.say(text)
     await stranger.closed()
@@ -244,10 +244,10 @@ describe('an inbound stream', () => {
   ])('is closed with one log line when it carries %s', async (_what, code, bytes) => {
     const a = await member({ id: 'a' })
     const dialler = new Stranger(a).say(greeting)
-    await eventually('it is accepted', () => a.server.connected().length === 1)
+    await eventually('it is accepted', () => a.server.connectedMembers().length === 1)
     dialler.say(bytes)
     await dialler.closed()
-    expect(a.server.connected()).toEqual([])
+    expect(a.server.connectedMembers()).toEqual([])
     expect(a.log.matching('warn', code)).toHaveLength(1)
     expect(a.log.matching('warn', code)[0]?.fields).toMatchObject({ remote: 'b' })
     expect(a.received).toEqual([])
@@ -266,23 +266,23 @@ describe('an inbound stream', () => {
   test('is closed immediately when the dialler half-closes the socket', async () => {
     const a = await member({ id: 'a', limits: { keepAliveTimeoutMs: 600_000 } })
     const dialler = new Stranger(a).say(greeting)
-    await eventually('it is accepted', () => a.server.connected().length === 1)
+    await eventually('it is accepted', () => a.server.connectedMembers().length === 1)
     dialler.socket.end()
     await dialler.closed()
-    expect(a.server.connected()).toEqual([])
+    expect(a.server.connectedMembers()).toEqual([])
     expect(a.log.matching('warn', 'closed the stream')).toEqual([])
   })
 
   test('is replaced by a newer stream from the same member', async () => {
     const a = await member({ id: 'a', limits: { keepAliveTimeoutMs: 600_000 } })
     const first = new Stranger(a).say(greeting)
-    await eventually('it is accepted', () => a.server.connected().length === 1)
+    await eventually('it is accepted', () => a.server.connectedMembers().length === 1)
     const second = new Stranger(a).say(greeting)
     await first.closed()
     const frame = Buffer.concat(new FrameEncoder().encode([heartbeat('b', 'a', 5)]).parts)
     second.say(frame)
     await eventually('it arrives', () => a.received.length === 1)
-    expect(a.server.connected()).toEqual(['b'])
+    expect(a.server.connectedMembers()).toEqual(['b'])
   })
 })
 

@@ -69,7 +69,7 @@ function watchedSource(chunk: Uint8Array, count: number): { source: SnapshotSour
             watched.isLetGo = true
           }
         }
-        return { offer, chunks: chunks() }
+        return { message: offer, chunks: chunks() }
       },
     } satisfies SnapshotSource,
   }
@@ -121,7 +121,7 @@ describe('a snapshot transfer', () => {
     const source: SnapshotSource = {
       open: async (offer) => {
         const outgoing = await inner.open(offer)
-        return outgoing === undefined ? undefined : { ...outgoing, offer: newer }
+        return outgoing === undefined ? undefined : { ...outgoing, message: newer }
       },
     }
     const { sink, staged } = collectingSink()
@@ -226,7 +226,7 @@ describe('a snapshot transfer', () => {
   test('fails at both ends when the source throws midway', async () => {
     const source: SnapshotSource = {
       open: async (offer) => ({
-        offer,
+        message: offer,
         chunks: (async function* () {
           yield Buffer.alloc(100_000)
           throw new Error('cannot read row')
@@ -252,7 +252,7 @@ describe('a snapshot transfer', () => {
   test('is aborted by the sender when the source stalls', async () => {
     const source: SnapshotSource = {
       open: async (offer) => ({
-        offer,
+        message: offer,
         chunks: (async function* () {
           yield Buffer.alloc(10)
           await new Promise(() => {})
@@ -309,7 +309,7 @@ describe('a slow snapshot transfer', () => {
     const limits = { snapshotIdleMs: 400 }
     const source: SnapshotSource = {
       open: async (offer) => ({
-        offer,
+        message: offer,
         chunks: (async function* () {
           for (let i = 0; i < 10; i++) {
             yield Buffer.alloc(10, i)
@@ -462,7 +462,7 @@ describe('closing during a snapshot transfer', () => {
     a.transport.sendSnapshot(b.id, MESSAGE)
     await a.transport.close()
     const next = vi.fn().mockRejectedValue(new Error('EIO'))
-    opening.resolve({ offer: MESSAGE, chunks: { [Symbol.asyncIterator]: () => ({ next }) } })
+    opening.resolve({ message: MESSAGE, chunks: { [Symbol.asyncIterator]: () => ({ next }) } })
     await eventually('the read', () => next.mock.calls.length > 0)
     await new Promise(setImmediate)
     expect(unhandled).not.toHaveBeenCalled()

@@ -15,7 +15,7 @@ test('write() returns true while the stream is open and false after it is closed
     },
   })
   const clock = { monotonicMs: () => 0, wallMs: () => 0 }
-  const stream = new Stream(socket, 'acceptor', PEER_LIMITS, clock, { frame: () => {}, closed: () => {} })
+  const stream = new Stream(socket, 'acceptor', PEER_LIMITS, clock, { onFrame: () => {}, onClosed: () => {} })
   expect(stream.write([Buffer.from('a'), Buffer.from('b')])).toBe(true)
   stream.close(new PeerError('MUSTER_PEER_CLOSED', 'over'))
   expect(stream.write([Buffer.from('c')])).toBe(false)

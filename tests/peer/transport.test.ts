@@ -334,7 +334,7 @@ describe('keep-alives', () => {
     const { connectedSinceMs } = await connected(a, 'b')
     await eventually('it stood for twice the time-out', async () => (await roundTripsOf(a)) > 400 / limits.keepAliveMs)
     expect(statusOf(a, 'b').connectedSinceMs).toBe(connectedSinceMs)
-    expect(b.server.connected()).toEqual(['a'])
+    expect(b.server.connectedMembers()).toEqual(['a'])
   })
 
   test('a half-open stream is closed at both ends', async () => {
@@ -343,10 +343,10 @@ describe('keep-alives', () => {
     const proxy = await proxyTo(() => b.port)
     dial(a, 'b', proxy.url)
     await connected(a, 'b')
-    await eventually('b has it', () => b.server.connected().length === 1)
+    await eventually('b has it', () => b.server.connectedMembers().length === 1)
     proxy.stall()
     await eventually('a closes it', () => statusOf(a, 'b').connectedSinceMs === undefined)
-    await eventually('b closes it', () => b.server.connected().length === 0)
+    await eventually('b closes it', () => b.server.connectedMembers().length === 0)
     expect(a.log.matching('warn', 'MUSTER_PEER_SILENT')).toHaveLength(1)
     expect(b.log.matching('warn', 'MUSTER_PEER_SILENT')).toHaveLength(1)
     expect(a.unreachable).toContain('b')
@@ -387,7 +387,7 @@ describe('keep-alives', () => {
     const before = await roundTripsOf(a)
     await eventually('both heard each other since', async () => (await roundTripsOf(a)) > before + 1)
     expect(statusOf(a, 'b').connectedSinceMs).toBe(connectedSinceMs)
-    expect(b.server.connected()).toEqual(['a'])
+    expect(b.server.connectedMembers()).toEqual(['a'])
   })
 })
 
@@ -407,11 +407,11 @@ describe('membership', () => {
     const b = await member({ id: 'b', isMember: (id) => members.has(id) })
     a.meet(b)
     b.meet(a)
-    await eventually('b has the stream', () => b.server.connected().length === 1)
+    await eventually('b has the stream', () => b.server.connectedMembers().length === 1)
     members.delete('a')
     b.meet()
     await eventually('a is a stranger', () => statusOf(a, 'b').lastFailure?.code === 'MUSTER_PEER_UNKNOWN')
-    expect(b.server.connected()).toEqual([])
+    expect(b.server.connectedMembers()).toEqual([])
   })
 
   test('a member does not dial itself', async () => {
@@ -436,7 +436,7 @@ describe('closing', () => {
   })
 
   test('messages sent just before close() are delivered', async () => {
-    const a = await member({ id: 'a', limits: { closeMs: 10_000 } })
+    const a = await member({ id: 'a', limits: { closeTimeoutMs: 10_000 } })
     const b = await member({ id: 'b' })
     a.meet(b)
     await connected(a, 'b')

@@ -31,7 +31,7 @@ describe('a peer that is not yet in the member list', () => {
     const fresh = await member({ id: 'a', peerUrls: ['http://127.0.0.1:1'] })
     fresh.meet(old)
     fresh.transport.send([heartbeat('a', 'b', 1)])
-    await eventually('its stream stands', () => old.server.connected().includes(fresh.id))
+    await eventually('its stream stands', () => old.server.connectedMembers().includes(fresh.id))
     expect(old.transport.isUnknownPeer(fresh.id)).toBe(true)
     expect(old.transport.status().map(({ id, urls }) => [id, urls])).toEqual([['a', ['http://127.0.0.1:1']]])
   })
@@ -40,9 +40,9 @@ describe('a peer that is not yet in the member list', () => {
     const old = await member({ id: 'b', ...knowsNobody })
     const [a, c] = [await newcomer('a'), await newcomer('c')]
     for (const each of [a, c]) each.meet(old)
-    await eventually('both streams stand', () => old.server.connected().length === 2)
+    await eventually('both streams stand', () => old.server.connectedMembers().length === 2)
     old.transport.setRemotes(new Map([[c.id, [c.url]]]))
-    expect([...old.server.connected()].sort()).toEqual(['a', 'c'])
+    expect([...old.server.connectedMembers()].sort()).toEqual(['a', 'c'])
     await Promise.all([a.close(), c.close()])
     await eventually('the guest is forgotten', () => old.transport.status().every(({ id }) => id !== a.id))
     expect(old.transport.status().map(({ id }) => id)).toEqual(['c'])
@@ -53,11 +53,11 @@ describe('a peer that is not yet in the member list', () => {
     const old = await member({ id: 'b', ...knowsNobody, isRemoved: (id) => removed.has(id) })
     const fresh = await newcomer('a')
     fresh.meet(old)
-    await eventually('its stream stands', () => old.server.connected().length === 1)
+    await eventually('its stream stands', () => old.server.connectedMembers().length === 1)
     removed.add('a')
     old.transport.setRemotes(new Map())
     await eventually('it was told', () => fresh.removedBy.length > 0)
-    expect(old.server.connected()).toEqual([])
+    expect(old.server.connectedMembers()).toEqual([])
     expect(old.transport.status()).toEqual([])
   })
 
@@ -65,7 +65,7 @@ describe('a peer that is not yet in the member list', () => {
     const old = await member({ id: 'b', ...knowsNobody, limits: { unknownPeersMax: 1 } })
     const first = await newcomer('a')
     first.meet(old)
-    await eventually('its stream stands', () => old.server.connected().length === 1)
+    await eventually('its stream stands', () => old.server.connectedMembers().length === 1)
     const again = await newcomer('a')
     again.meet(old)
     await eventually('the new stream stands', () => again.isConnectedTo(old))
@@ -86,10 +86,10 @@ describe('a peer that is not yet in the member list', () => {
     fresh.transport.send([heartbeat('a', 'b', 1)])
     await eventually('its stream stands', () => fresh.isConnectedTo(old))
     fresh.transport.send([heartbeat('a', 'b', 1)])
-    await eventually('it is heard', () => old.transport.counters.of(fresh.id).receivedMessages > 0)
+    await eventually('it is heard', () => old.transport.counters.forPeer(fresh.id).receivedMessages > 0)
     await fresh.close()
     await eventually('the guest is forgotten', () => !old.transport.isUnknownPeer(fresh.id))
-    expect(old.transport.counters.of(fresh.id).receivedMessages).toBe(0)
+    expect(old.transport.counters.forPeer(fresh.id).receivedMessages).toBe(0)
   })
 
   test('advertises the peer URLs that it has at the time of dialling', async () => {
@@ -98,7 +98,7 @@ describe('a peer that is not yet in the member list', () => {
     const fresh = await member({ id: 'a', peerUrls: urls })
     urls[0] = 'http://127.0.0.1:2'
     fresh.meet(old)
-    await eventually('its stream stands', () => old.server.connected().includes(fresh.id))
+    await eventually('its stream stands', () => old.server.connectedMembers().includes(fresh.id))
     expect(old.transport.status().map(({ urls: known }) => known)).toEqual([['http://127.0.0.1:2']])
   })
 
@@ -120,7 +120,7 @@ describe('a peer that is not yet in the member list', () => {
     const old = await member({ id: 'b', ...knowsNobody, limits: { unknownPeersMax: 1 } })
     const first = await newcomer('a')
     first.meet(old)
-    await eventually('its stream stands', () => old.server.connected().length === 1)
+    await eventually('its stream stands', () => old.server.connectedMembers().length === 1)
     const second = await newcomer('c')
     const silent = await member({ id: 'd' })
     for (const each of [second, silent]) each.meet(old)
@@ -129,6 +129,6 @@ describe('a peer that is not yet in the member list', () => {
         return each.transport.status()[0]?.lastFailure?.code === 'MUSTER_PEER_UNKNOWN'
       })
     }
-    expect(old.server.connected()).toEqual(['a'])
+    expect(old.server.connectedMembers()).toEqual(['a'])
   })
 })

@@ -24,12 +24,12 @@ function resolver() {
 
 test('a slow lookup continues after its caller times out, and serves the next caller', async () => {
   const { names, asked } = resolver()
-  const first = names.prepare('http://a:1', 3000).catch((error) => error.message)
+  const first = names.preResolve('http://a:1', 3000).catch((error) => error.message)
   await vi.advanceTimersByTimeAsync(5000)
   expect(await first).toMatch(/look-up of a has not finished/)
   const second = names.addressesOf('a')
   asked[0].answer(['found'])
-  expect([await second, asked.length, names.slowCount]).toEqual([['found'], 1, 1])
+  expect([await second, asked.length, names.timedOutCount]).toEqual([['found'], 1, 1])
 })
 
 test.each([

@@ -1,6 +1,6 @@
 /** Tests the table of expiry warnings in docs/tls.md. */
 import { expect, test } from 'vitest'
-import { DAY_MS, isTokenExpiring, warningFromMs } from '../../src/platform/expiry.ts'
+import { DAY_MS, expiryWarningStartMs, isTokenExpiring } from '../../src/platform/expiry.ts'
 
 const lifeOf = (days) => ({ fromMs: 0, toMs: days * DAY_MS })
 
@@ -10,7 +10,7 @@ test.each([
   [600, 30],
   [3600, 180],
 ])('for a lifetime of %i days, the warning starts %i days before expiry', (days, ahead) => {
-  expect(warningFromMs(lifeOf(days))).toBe((days - ahead) * DAY_MS)
+  expect(expiryWarningStartMs(lifeOf(days))).toBe((days - ahead) * DAY_MS)
 })
 
 test("a token's warning ends when it expires, and a one-day token never causes a warning", () => {

@@ -11,11 +11,11 @@ import { MemoryFiles } from '../support/memory-files.ts'
 describe('requests', () => {
   test('are counted by method, code and duration', async () => {
     const meter = new RequestMeter()
-    meter.succeeded('GET', 0.4)
-    meter.succeeded('GET', 3)
-    meter.succeeded('GET', 5000)
-    meter.failed('GET', 404)
-    meter.failed('PUT', 412)
+    meter.recordSuccess('GET', 0.4)
+    meter.recordSuccess('GET', 3)
+    meter.recordSuccess('GET', 5000)
+    meter.recordFailure('GET', 404)
+    meter.recordFailure('PUT', 412)
     meter.watches.inc()
     const text = await meter.registry.metrics()
     for (const line of [
@@ -73,7 +73,7 @@ test("the server exports request counts and the member's Raft, store and peer me
   const http = await startHttp({ metrics })
   const { roundTrips } = new PeerCounters()
   roundTrips.observe({ To: '2b' }, 0.0003)
-  metrics.add(roundTrips)
+  metrics.registerHistogram(roundTrips)
   http.member.peers = [{ id: '2b', active: true, sentBytes: 5, receivedBytes: 6, droppedMessages: 7 }]
   try {
     await http.ask('PUT', '/v2/keys/k', 'value=x')
@@ -118,10 +118,10 @@ test("the server exports request counts and the member's Raft, store and peer me
 })
 
 test('counts reads and writes including failed ones, and sums the duration of successful ones', () => {
-  const { requests } = new Metrics({ ofProcess: false })
-  expect(requests.counts()).toEqual({ reads: 0, writes: 0, timed: 0, ms: 0 })
-  for (const method of ['GET', 'QGET', 'HEAD', 'PUT', 'POST', 'DELETE']) requests.succeeded(method, 2)
-  requests.failed('GET', 404)
-  requests.failed('PUT', 412)
-  expect(requests.counts()).toEqual({ reads: 4, writes: 4, timed: 6, ms: 12 })
+  const { requests } = new Metrics({ collectProcessMetrics: false })
+  expect(requests.counts()).toEqual({ reads: 0, writes: 0, successes: 0, totalLatencyMs: 0 })
+  for (const method of ['GET', 'QGET', 'HEAD', 'PUT', 'POST', 'DELETE']) requests.recordSuccess(method, 2)
+  requests.recordFailure('GET', 404)
+  requests.recordFailure('PUT', 412)
+  expect(requests.counts()).toEqual({ reads: 4, writes: 4, successes: 6, totalLatencyMs: 12 })
 })

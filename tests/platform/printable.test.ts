@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { renderStatus } from '../../bin/muster/cluster/status-table.ts'
-import { instanceText } from '../../bin/muster/services/instance-text.ts'
+import { formatInstances } from '../../bin/muster/services/instance-text.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { printable, printableLines, printableStack } from '../../src/platform/printable.ts'
 import { loadConfig } from '../../src/server/config/load.ts'
@@ -59,9 +59,9 @@ test('CLI tables escape control characters and keep one line per row', () => {
   const instance = { name: 'web', id: NASTY, host: NASTY, port: 80, proto: 'tcp', tags: [NASTY], attrs: {}, since: '' }
   const rest = { status: 'passing', weight: 1, priority: 1, text: '', ttl: 1, agent: '' } as const
   const list = { name: 'web', instances: [{ ...instance, ...rest, proto: 'tcp' as const }], index: 1, stale: false }
-  expect(instanceText(list, 'table').split('\n')).toHaveLength(3)
-  expect(instanceText(list, 'env').split('\n')).toHaveLength(7)
-  for (const text of [table, instanceText(list, 'table'), instanceText(list, 'env')]) {
+  expect(formatInstances(list, 'table').split('\n')).toHaveLength(3)
+  expect(formatInstances(list, 'env').split('\n')).toHaveLength(7)
+  for (const text of [table, formatInstances(list, 'table'), formatInstances(list, 'env')]) {
     expect(text.replaceAll('\n', '')).not.toMatch(/[\p{Cc}\u202e]/u)
   }
 })

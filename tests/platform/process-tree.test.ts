@@ -18,7 +18,7 @@ test.runIf(process.platform === 'linux').for([
     if (code === 'sent') return true
     throw Object.assign(new Error(code), { code })
   })
-  const end = () => new ProcessTree(script.pid, false).end('SIGTERM')
+  const end = () => new ProcessTree(script.pid, false).terminate('SIGTERM')
   if (isRefused) expect(end).toThrow(/cannot signal/)
   else expect(end).not.toThrow()
 })

@@ -19,7 +19,10 @@ const VARIABLE = 'NODE_TLS_REJECT_UNAUTHORIZED'
 const ca = new TestAuthority().cert
 const stranger = new TestAuthority().issue()
 const oneAttempt = { tls: { ca }, retry: { attemptsMax: 1 } }
-const side = { connectOptions: () => ({ secureContext: createSecureContext({ ca }) }), explain: () => undefined }
+const side = {
+  connectOptions: () => ({ secureContext: createSecureContext({ ca }) }),
+  describeTlsError: () => undefined,
+}
 
 const CALLERS = {
   'the library': (url) => clientOf([url], oneAttempt).get('/a'),
@@ -31,7 +34,7 @@ const CALLERS = {
   'muster healthcheck': (url) =>
     startChild(NODE, [MUSTER, 'healthcheck', '--url', url], { env: { [VARIABLE]: '0' } }).exited,
   'a proxy': (url) => {
-    const upstreams = new Upstreams({ dialMsMax: 0, writeMsMax: 0, readMsMax: 0, tls: side })
+    const upstreams = new Upstreams({ dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0, tls: side })
     return upstreams
       .dispatcherFor(url)
       .request({ method: 'GET', path: '/' })
@@ -39,7 +42,7 @@ const CALLERS = {
   },
   discovery: (url) => {
     const registry = new DiscoveryRegistry({ url, proxy: '' })
-    return registry.view().finally(() => registry.close())
+    return registry.read().finally(() => registry.close())
   },
 }
 

@@ -18,7 +18,7 @@ export const CONFIG: RaftConfig = {
   id: memberId('1'),
   electionTicks: 10,
   heartbeatTicks: 2,
-  goneTicksMax: 3,
+  leaderGoneTicksMax: 3,
   random: () => 0,
 }
 
@@ -58,7 +58,7 @@ export function makeRaft(options: RaftOptions = {}): Raft {
       snapshot: { index, term, stampMs, membership: membership(options.voters ?? '123', options.learners) },
       entries,
       appliedIndex: options.appliedIndex ?? commitIndex,
-      isLeaving: options.isLeaving ?? false,
+      isDemoted: options.isLeaving ?? false,
     },
   )
 }
@@ -98,7 +98,7 @@ export function turn(raft: Raft): Ready {
   raft.broadcastCommit()
   const ready = raft.ready()
   if (ready === undefined) throw new Error('the core has nothing to do')
-  raft.written()
+  raft.markWritten()
   return ready
 }
 
@@ -109,7 +109,7 @@ export function turns(raft: Raft): Ready[] {
     raft.broadcastCommit()
     const ready = raft.ready()
     if (ready === undefined) return batches
-    raft.written()
+    raft.markWritten()
     batches.push(ready)
   }
   throw new Error('the core never rests')

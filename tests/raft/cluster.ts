@@ -63,7 +63,7 @@ export class Cluster {
       const change = { kind, id: memberId(words[2] ?? '') } as MembershipChange
       this.#propose(id, EntryKind.membership, encodeChange(change))
     },
-    read: (id, context) => this.#core(id).read(Number(context)),
+    read: (id, context) => this.#core(id).requestRead(Number(context)),
     transfer: (id, to) => this.#say(`${id} hands over to ${to}: ${this.#core(id).transferLeadership(memberId(to))}`),
     gone: (id, other) => this.#core(id).reportGone(memberId(other)),
     unreachable: (id, other) => this.#core(id).reportUnreachable(memberId(other)),

@@ -50,7 +50,7 @@ describe('starting an election', () => {
     raft.step(heartbeat(0, { term: 1 }))
     raft.ready()
     raft.campaign()
-    raft.written()
+    raft.markWritten()
     expect(raft.status().role).toBe('candidate')
     turn(raft)
     expect(raft.status().role).toBe('leader')
@@ -180,7 +180,7 @@ describe("elections after the leader's process exits", () => {
     turn(raft)
     raft.reportGone(memberId('2'))
     expect(turn(raft)).toEqual(batch({ roleView: { role: 'follower', term: 1, leader: undefined } }))
-    ticks(raft, CONFIG.goneTicksMax - 1)
+    ticks(raft, CONFIG.leaderGoneTicksMax - 1)
     expect(raft.status().role).toBe('preCandidate')
   })
 

@@ -107,7 +107,7 @@ describe('appends', () => {
     raft.step(append(0, 0, [makeEntry(1, 1)], 0))
     raft.ready()
     raft.step(append(1, 1, [makeEntry(2, 1)], 0))
-    raft.written()
+    raft.markWritten()
     expect(turn(raft)).toEqual(
       batch({ entries: [makeEntry(2, 1)], messagesAfterSync: [appendReply('1', 2, to2)], mustSync: true }),
     )
@@ -286,11 +286,11 @@ test('a heartbeat or append from the leader resets the election timer', () => {
 
 test('after a stall, a follower campaigns at the next tick unless a heartbeat was queued', () => {
   const raft = makeFollower()
-  raft.wait(CONFIG.electionTicks * 3)
+  raft.advanceTimers(CONFIG.electionTicks * 3)
   raft.step(heartbeat(0))
   raft.tick()
   expect(raft.status()).toMatchObject({ role: 'follower', leader: '2' })
-  raft.wait(CONFIG.electionTicks * 3)
+  raft.advanceTimers(CONFIG.electionTicks * 3)
   expect(raft.status().role).toBe('follower')
   raft.tick()
   expect(raft.status().role).toBe('preCandidate')

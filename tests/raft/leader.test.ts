@@ -242,7 +242,7 @@ describe('acknowledgements', () => {
     raft.propose([makeProposal()])
     raft.ready()
     expect(raft.status().commitIndex).toBe(1)
-    raft.written()
+    raft.markWritten()
     expect(raft.status().commitIndex).toBe(2)
   })
 
@@ -251,7 +251,7 @@ describe('acknowledgements', () => {
     raft.propose([makeProposal()])
     raft.ready()
     raft.propose([makeProposal()])
-    raft.written()
+    raft.markWritten()
     expect(raft.status()).toMatchObject({ commitIndex: 2, lastIndex: 3 })
   })
 })
@@ -268,7 +268,7 @@ describe('a follower that lost acknowledged entries', () => {
     expect(messagesOf(turn(raft), 'append')).toMatchObject([{ to: '4', prevIndex: 0 }])
     raft.step(appendReply('4', 1))
     expect(raft.status().progress.at(-1)).toMatchObject({ state: 'replicate', matchIndex: 1 })
-    expect(raft.lostVoter).toBeUndefined()
+    expect(raft.voterWithDataLoss).toBeUndefined()
   })
 
   test('is probed once per heartbeat if it is a voter, and reported as lost after repeated rejections', () => {
@@ -281,14 +281,14 @@ describe('a follower that lost acknowledged entries', () => {
     for (let probes = 1; probes < 4; probes++) {
       // Copies of one refusal prove nothing.
       raft.step(appendReply('2', 1, lost))
-      expect(raft.lostVoter).toBeUndefined()
+      expect(raft.voterWithDataLoss).toBeUndefined()
       ticks(raft, CONFIG.heartbeatTicks)
       turn(raft)
       raft.step(make('heartbeatReply', { from: '2', readRound: 0 }))
       expect(messagesOf(turn(raft), 'append')).toHaveLength(1)
       raft.step(appendReply('2', 1, lost))
     }
-    expect(raft.lostVoter).toBe(two)
+    expect(raft.voterWithDataLoss).toBe(two)
   })
 })
 
@@ -307,12 +307,12 @@ describe('check-quorum', () => {
   test('replies that were queued while the leader was stalled count as activity', () => {
     const raft = makeSettledLeader()
     for (let writes = 0; writes < 5; writes++) {
-      raft.wait(CONFIG.electionTicks * 3)
+      raft.advanceTimers(CONFIG.electionTicks * 3)
       raft.step(appendReply('3', 1))
       raft.tick()
     }
     expect(raft.status().role).toBe('leader')
-    raft.wait(CONFIG.electionTicks * 3)
+    raft.advanceTimers(CONFIG.electionTicks * 3)
     raft.tick()
     expect(raft.status().role).toBe('follower')
   })
@@ -345,7 +345,7 @@ describe('check-quorum', () => {
 describe('stepping down', () => {
   test('drops pending reads and leaves the member without a known leader', () => {
     const raft = makeSettledLeader()
-    raft.read(4)
+    raft.requestRead(4)
     raft.stepDown()
     expect(turn(raft)).toEqual(batch({ readsDropped: [4], roleView: { role: 'follower', term: 1, leader: undefined } }))
   })

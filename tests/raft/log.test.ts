@@ -294,7 +294,7 @@ test('merging gives the same result as a naive model of the log', () => {
         if (conflict >= 0) naive = [...naive.slice(0, prevIndex + conflict), ...terms.slice(conflict)]
         log.merge(prevIndex, entries(prevIndex + 1, ...terms))
         expect(termsOf(log)).toEqual(naive)
-        log.check()
+        log.checkInvariants()
       }
     }),
   )

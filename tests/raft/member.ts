@@ -80,7 +80,7 @@ export class Member {
     this.#batch = undefined
     this.#disk = persist(this.#disk, batch, this.#core.status().membership)
     if (batch.mustSync) this.#synced = this.#disk
-    this.#core.written()
+    this.#core.markWritten()
     return batch.messagesAfterSync
   }
 

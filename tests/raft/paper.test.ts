@@ -330,7 +330,7 @@ describe('5.3 Log replication', () => {
     let disk = [...log]
     let probes = 0
     for (let ready = follower.ready(); ready !== undefined; ready = follower.ready()) {
-      follower.written()
+      follower.markWritten()
       disk = logAfter(disk, ready.entries)
       for (const reply of ready.messagesAfterSync) leader.step(reply)
       const sent = turns(leader).flatMap((batch) => batch.messages)
@@ -483,7 +483,7 @@ describe('8 Client interaction', () => {
 
   test('a leader serves a read only after a majority has confirmed its leadership', () => {
     const raft = makeSettledLeader()
-    raft.read(9)
+    raft.requestRead(9)
     expect(messagesOf(turn(raft), 'heartbeat').map((message) => message.readRound)).toEqual([1, 1])
     raft.step(make('heartbeatReply', { readRound: 1 }))
     expect(turn(raft)).toEqual(batch({ reads: [{ context: 9, index: 1 }] }))
@@ -538,7 +538,7 @@ describe('Raft thesis', () => {
 
   test('6.4: a leader serves no read before it has committed an entry of its own term', () => {
     const raft = makeLeader({ log: [1], commitIndex: 1, term: 1 })
-    raft.read(9)
+    raft.requestRead(9)
     expect(raft.ready()).toBeUndefined()
     raft.step(appendReply('2', 2, { term: 2 }))
     expect(messagesOf(turn(raft), 'heartbeat')).toHaveLength(2)
@@ -568,7 +568,7 @@ describe('Raft thesis', () => {
     expect(raft.status().commitIndex).toBe(1)
     raft.step(appendReply('3', 2))
     expect(raft.status().commitIndex).toBe(2)
-    raft.written()
+    raft.markWritten()
   })
 })
 

@@ -23,7 +23,7 @@ function stateOf(progress: Progress) {
 describe('probe state', () => {
   test('pauses after one append until an append reply or heartbeat reply arrives', () => {
     const progress = makeProgress()
-    progress.sent(6, 100, 3)
+    progress.recordAppendSent(6, 100, 3)
     expect(stateOf(progress)).toEqual({
       state: 'probe',
       matchIndex: 0,
@@ -32,7 +32,7 @@ describe('probe state', () => {
       inflightCount: 0,
       inflightBytes: 0,
     })
-    expect(() => progress.sent(6, 100, 3)).toThrow('paused')
+    expect(() => progress.recordAppendSent(6, 100, 3)).toThrow('paused')
     progress.onHeartbeatReply(6)
     expect(progress.isPaused).toBe(false)
   })
@@ -43,14 +43,14 @@ describe('probe state', () => {
     [4, 0, 1],
   ])('on a rejection of index %i with hint %i, moves nextIndex back to %i', (rejected, agree, nextIndex) => {
     const progress = makeProgress(5)
-    progress.sent(4, 0, 0)
+    progress.recordAppendSent(4, 0, 0)
     expect(progress.backOff(rejected, agree)).toBe(true)
     expect(stateOf(progress)).toMatchObject({ state: 'probe', nextIndex, isPaused: false })
   })
 
   test('ignores a stale rejection of an earlier probe', () => {
     const progress = makeProgress(5)
-    progress.sent(4, 0, 0)
+    progress.recordAppendSent(4, 0, 0)
     expect(progress.backOff(3, 1)).toBe(false)
     expect(stateOf(progress)).toMatchObject({ nextIndex: 5, isPaused: true })
   })
@@ -66,8 +66,8 @@ describe('probe state', () => {
 describe('replicate state', () => {
   test('pipelines appends until the in-flight count limit is reached', () => {
     const progress = makeReplicating(4, 2)
-    progress.sent(6, 100, 4)
-    progress.sent(7, 50, 4)
+    progress.recordAppendSent(6, 100, 4)
+    progress.recordAppendSent(7, 50, 4)
     expect(stateOf(progress)).toEqual({
       state: 'replicate',
       matchIndex: 4,
@@ -80,23 +80,23 @@ describe('replicate state', () => {
 
   test('pauses at the in-flight byte limit, which the last append may exceed', () => {
     const progress = makeReplicating(4, 9, 100)
-    progress.sent(5, 99, 4)
+    progress.recordAppendSent(5, 99, 4)
     expect(progress.isPaused).toBe(false)
-    progress.sent(6, 500, 4)
+    progress.recordAppendSent(6, 500, 4)
     expect(stateOf(progress)).toMatchObject({ isPaused: true, inflightBytes: 599 })
   })
 
   test('does not count an empty append as in flight', () => {
     const progress = makeReplicating(4, 1)
-    progress.sent(4, 0, 4)
+    progress.recordAppendSent(4, 0, 4)
     expect(stateOf(progress)).toMatchObject({ isPaused: false, inflightCount: 0, nextIndex: 5 })
   })
 
   test('frees all acknowledged appends, even after the ring buffer wraps around', () => {
     const progress = makeReplicating(0, 3)
     for (let index = 1; index <= 20; index += 2) {
-      progress.sent(index, 10, 0)
-      progress.sent(index + 1, 20, 0)
+      progress.recordAppendSent(index, 10, 0)
+      progress.recordAppendSent(index + 1, 20, 0)
       expect(progress.acknowledge(index)).toBe(true)
       expect([progress.inflightCount, progress.inflightBytes]).toEqual([1, 20])
       progress.acknowledge(index + 1)
@@ -111,8 +111,8 @@ describe('replicate state', () => {
 
   test('returns to probing at the hinted index and clears in-flight appends on a rejection', () => {
     const progress = makeReplicating(4)
-    progress.sent(6, 100, 4)
-    progress.sent(8, 100, 4)
+    progress.recordAppendSent(6, 100, 4)
+    progress.recordAppendSent(8, 100, 4)
     expect(progress.backOff(8, 6)).toBe(true)
     expect(stateOf(progress)).toEqual({
       state: 'probe',
@@ -127,11 +127,11 @@ describe('replicate state', () => {
 
   test('on a heartbeat reply, frees one slot of a full window and schedules an append if entries are missing', () => {
     const progress = makeReplicating(4, 2)
-    progress.sent(5, 10, 4)
-    progress.sent(6, 10, 4)
+    progress.recordAppendSent(5, 10, 4)
+    progress.recordAppendSent(6, 10, 4)
     progress.onHeartbeatReply(6)
     expect([progress.inflightCount, progress.appendDue, progress.recentActive]).toEqual([1, true, true])
-    progress.sent(6, 0, 4)
+    progress.recordAppendSent(6, 0, 4)
     expect(progress.appendDue).toBe(false)
     progress.acknowledge(6)
     progress.onHeartbeatReply(6)
@@ -140,9 +140,9 @@ describe('replicate state', () => {
 
   test('tracks the commit index that has been sent to the follower', () => {
     const progress = makeReplicating(4)
-    progress.sent(6, 10, 3)
+    progress.recordAppendSent(6, 10, 3)
     expect(progress.sentCommitIndex).toBe(3)
-    progress.sent(6, 0, 9)
+    progress.recordAppendSent(6, 0, 9)
     expect(progress.sentCommitIndex).toBe(6)
     progress.becomeProbe()
     expect(progress.sentCommitIndex).toBe(4)
@@ -171,8 +171,8 @@ describe('snapshot state', () => {
 
 test('check() throws when matchIndex or nextIndex violates an invariant', () => {
   const progress = makeReplicating(4)
-  progress.check(4)
-  expect(() => progress.check(3)).toThrow('never matches more')
+  progress.checkInvariants(4)
+  expect(() => progress.checkInvariants(3)).toThrow('never matches more')
   progress.nextIndex = 4
-  expect(() => progress.check(9)).toThrow('what is next')
+  expect(() => progress.checkInvariants(9)).toThrow('what is next')
 })

@@ -28,8 +28,8 @@ function makeFollower(options: Parameters<typeof makeRaft>[0] = {}) {
 describe('linearizable reads on the leader', () => {
   test('all pending reads share one heartbeat round, which is sent only to voters', () => {
     const raft = makeSettledLeader({ learners: '4' })
-    raft.read(10)
-    raft.read(11)
+    raft.requestRead(10)
+    raft.requestRead(11)
     expect(turn(raft)).toEqual(
       batch({
         messages: [
@@ -53,9 +53,9 @@ describe('linearizable reads on the leader', () => {
 
   test('reads that arrive during a round wait for the next round', () => {
     const raft = makeSettledLeader()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
-    raft.read(11)
+    raft.requestRead(11)
     expect(raft.ready()).toBeUndefined()
     raft.step(make('heartbeatReply', { readRound: 1 }))
     expect(turn(raft)).toEqual(
@@ -75,7 +75,7 @@ describe('linearizable reads on the leader', () => {
 
   test('a round is repeated with each heartbeat until a majority confirms it', () => {
     const raft = makeSettledLeader()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     ticks(raft, CONFIG.heartbeatTicks)
     expect(messagesOf(turn(raft), 'heartbeat').map((message) => message.readRound)).toEqual([1, 1])
@@ -88,7 +88,7 @@ describe('linearizable reads on the leader', () => {
   test('the read index is the commit index at the start of the round', () => {
     const raft = makeSettledLeader()
     raft.propose([makeProposal()])
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     raft.step(appendReply('2', 2))
     raft.step(make('heartbeatReply', { readRound: 1 }))
@@ -97,7 +97,7 @@ describe('linearizable reads on the leader', () => {
 
   test('with five voters, a read needs confirmations from two different followers', () => {
     const raft = makeSettledLeader({ voters: '12345' })
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     raft.step(make('heartbeatReply', { from: '2', readRound: 1 }))
     raft.step(make('heartbeatReply', { from: '2', readRound: 1 }))
@@ -108,7 +108,7 @@ describe('linearizable reads on the leader', () => {
 
   test("a single voter serves its own reads and its learners' reads without a heartbeat round", () => {
     const raft = makeSettledLeader({ voters: '1', learners: '4' })
-    raft.read(10)
+    raft.requestRead(10)
     raft.step(make('readIndex', { from: '4', round: 77 }))
     expect(turn(raft)).toEqual(
       batch({
@@ -120,7 +120,7 @@ describe('linearizable reads on the leader', () => {
 
   test('removing the only other voter completes the current round', () => {
     const raft = makeSettledLeader({ voters: '12' })
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     raft.applyMembership({ kind: 'remove', id: two })
     expect(turn(raft).reads).toEqual([{ context: 10, index: 1 }])
@@ -155,12 +155,12 @@ describe('linearizable reads on the leader', () => {
 
   test('reads beyond the pending read limit are dropped immediately', () => {
     const raft = makeSettledLeader({ config: { readsMax: 2 } })
-    for (const context of [1, 2, 3]) raft.read(context)
+    for (const context of [1, 2, 3]) raft.requestRead(context)
     expect(turn(raft).readsDropped).toEqual([3])
-    raft.read(4)
+    raft.requestRead(4)
     expect(turn(raft).readsDropped).toEqual([4])
     raft.step(make('heartbeatReply', { readRound: 1 }))
-    raft.read(5)
+    raft.requestRead(5)
     expect(turn(raft)).toMatchObject({ readsDropped: [], reads: [{ context: 1 }, { context: 2 }] })
   })
 })
@@ -170,10 +170,10 @@ describe('linearizable reads on a follower', () => {
 
   test('all pending reads share one readIndex request', () => {
     const raft = makeFollower()
-    raft.read(10)
-    raft.read(11)
+    raft.requestRead(10)
+    raft.requestRead(11)
     expect(turn(raft)).toEqual(batch({ messages: [question(1)] }))
-    raft.read(12)
+    raft.requestRead(12)
     expect(raft.ready()).toBeUndefined()
     raft.step(make('readIndexReply', { round: 1, index: 7 }))
     expect(turn(raft)).toEqual(
@@ -189,7 +189,7 @@ describe('linearizable reads on a follower', () => {
 
   test('a reply with a different round number is ignored', () => {
     const raft = makeFollower()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     raft.step(make('readIndexReply', { round: 9, index: 7 }))
     raft.step(make('readIndexReply', { round: 0, index: 7 }))
@@ -198,7 +198,7 @@ describe('linearizable reads on a follower', () => {
 
   test('the readIndex request is resent every heartbeat interval until a reply arrives', () => {
     const raft = makeFollower()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     for (let i = 0; i < 3; i++) {
       ticks(raft, CONFIG.heartbeatTicks)
@@ -212,7 +212,7 @@ describe('linearizable reads on a follower', () => {
 
   test('the readIndex request is resent only once per iteration, however many intervals have passed', () => {
     const raft = makeFollower()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
     ticks(raft, CONFIG.heartbeatTicks * 3)
     expect(turn(raft)).toEqual(batch({ messages: [question(1)] }))
@@ -220,20 +220,20 @@ describe('linearizable reads on a follower', () => {
 
   test('reads are dropped when the leader changes, and immediately when there is no leader', () => {
     const raft = makeFollower()
-    raft.read(10)
+    raft.requestRead(10)
     turn(raft)
-    raft.read(11)
+    raft.requestRead(11)
     raft.step(heartbeat(0, { from: '3', term: 2 }))
     expect(turn(raft).readsDropped).toEqual([10, 11])
     raft.reportGone(memberId('3'))
-    raft.read(12)
+    raft.requestRead(12)
     expect(turn(raft).readsDropped).toEqual([12])
   })
 
   test('round numbers start at a random value, so that replies from before a restart do not match', () => {
     const first = (draw: number) => {
       const raft = makeFollower({ config: { random: () => draw } })
-      raft.read(1)
+      raft.requestRead(1)
       return messagesOf(turn(raft), 'readIndex')[0]?.round ?? 0
     }
     expect(first(0.25)).not.toBe(first(0.5))

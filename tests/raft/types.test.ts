@@ -33,8 +33,8 @@ describe('checkRaftConfig', () => {
   test.each<Partial<RaftConfig>>([
     { heartbeatTicks: 0 },
     { electionTicks: 2 },
-    { goneTicksMax: 0 },
-    { goneTicksMax: 11 },
+    { leaderGoneTicksMax: 0 },
+    { leaderGoneTicksMax: 11 },
     { appendBytesMax: 0 },
     { inflightBytesMax: 0.5 },
     { appliedBytesMax: Number.POSITIVE_INFINITY },

@@ -126,7 +126,7 @@ export class World {
       case 'read':
         this.#seq += 1
         this.#reads.set(this.#seq, this.#applied.length)
-        member.core.read(this.#seq)
+        member.core.requestRead(this.#seq)
         break
       case 'transfer':
         member.core.transferLeadership(other)

@@ -71,10 +71,10 @@ const acts: fc.Arbitrary<Act> = fc.oneof(
 
 function run(raft: Raft, act: Act): void {
   if (act === 'turn') {
-    if (raft.ready() !== undefined) raft.written()
+    if (raft.ready() !== undefined) raft.markWritten()
   } else if (act === 'tick') raft.tick()
   else if (act === 'wait long') {
-    raft.wait(2 * CONFIG.electionTicks)
+    raft.advanceTimers(2 * CONFIG.electionTicks)
     raft.tick()
   } else raft.step(act)
 }

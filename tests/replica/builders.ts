@@ -11,7 +11,7 @@ import { singleMemberBindings } from '../../src/replica/membership/binding-table
 import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import type { ReplicaWriteResult, WriteWaiter } from '../../src/replica/requests/waiters.ts'
-import { bootstrap } from '../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../src/replica/start/bootstrap.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { encodeCommand } from '../../src/store/commands/command-codec.ts'
 
@@ -62,13 +62,13 @@ export function makeWaiter(
 /** A member of a new cluster, what it starts from, and everything that it sends. */
 export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { settings?: ReplicaSettings } = {}) {
   const members = names.map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${2380 + i}`] }))
-  const fresh = bootstrap(members, names[0] ?? 'a', 'test', {})
+  const fresh = bootstrapState(members, names[0] ?? 'a', 'test', {})
   const sent: Message[] = []
   let nowMs = 0
   const parts: ReplicaParts = {
     settings: makeSettings(fresh.raft.identity.memberId),
     restored: fresh.raft,
-    roster: singleMemberBindings('f1', fresh.raft.identity.memberId, 'd1'),
+    bindings: singleMemberBindings('f1', fresh.raft.identity.memberId, 'd1'),
     store: fresh.store,
     transport: { send: (messages) => sent.push(...messages), setRemotes: () => {}, sendSnapshot: () => {} },
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_800_000_000_000 + nowMs },
@@ -89,8 +89,14 @@ export function makeSettings(id = ME, more: Partial<ReplicaSettings> = {}): Repl
     log: { entriesMax: 100, bytesMax: 1024 * 1024 },
     requestsMax: 10,
     requestBytesMax: 1_000_000,
-    large: { smallBytesMax: 10_000, batchBytesMax: 50_000, heldBytesMax: 200_000, pauseFactor: 2, pauseMsMax: 100 },
-    requestMsMax: 1000,
+    largeWrites: {
+      smallBytesMax: 10_000,
+      batchBytesMax: 50_000,
+      heldBytesMax: 200_000,
+      pauseFactor: 2,
+      pauseMsMax: 100,
+    },
+    requestTimeoutMs: 1000,
     electionTimeoutMs: 1000,
     removalGraceMs: 1000,
     inboxMax: 10,
@@ -106,7 +112,7 @@ export function turns(replica: Replica): DiskWrite[] {
     const write = replica.poll()
     replica.flushResults()
     if (write === undefined) return writes
-    replica.written()
+    replica.markWritten()
     write.checkpoint?.onFinished(true)
     writes.push(write)
   }

@@ -79,8 +79,8 @@ describe('the driver', () => {
   test('opens a snapshot that contains everything applied at the time of the request', async () => {
     const { driver, replica, write } = await startDriven()
     await write('/a')
-    const { offer, chunks } = await opened(driver, replica)
-    expect(offer).toMatchObject({
+    const { message, chunks } = await opened(driver, replica)
+    expect(message).toMatchObject({
       ...{ kind: 'installSnapshot', from: replica.id, term: replica.term },
       snapshot: { index: replica.store.appliedIndex, term: replica.term, membership: { voters: [replica.id] } },
     })
@@ -90,9 +90,9 @@ describe('the driver', () => {
   test('deletes the staged checkpoint of a snapshot that Raft rejects', async () => {
     const { driver, files, replica, write } = await startDriven()
     await write('/a')
-    const { offer, chunks } = await opened(driver, replica)
+    const { message, chunks } = await opened(driver, replica)
     const before = [...files.tables.keys(), ...files.files.keys()]
-    expect(await driver.stage(offer, chunks)).toBe(false)
+    expect(await driver.stageSnapshot(message, chunks)).toBe(false)
     // Its events went into the open file of the history, which later checkpoints go on with.
     await expect
       .poll(() => [...files.tables.keys(), ...files.files.keys()])
@@ -166,6 +166,6 @@ describe('checkpoints', () => {
     const { driver, files, replica, write } = await startDriven(SMALL)
     for (let at = 0; at < 15; at++) await write(`/k/${at}`)
     for (const rows of files.tables.values()) rows.clear()
-    expect((await received((await driver.openState()).chunks)).digest()).toBe(replica.store.digest())
+    expect((await received((await driver.openStateView()).chunks)).digest()).toBe(replica.store.digest())
   })
 })

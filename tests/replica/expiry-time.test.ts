@@ -25,7 +25,7 @@ test.each([
 
 function withKey(ttlMs, pace) {
   let nowMs = 0
-  const { replica } = makeReplica(['a'], { clock: { monotonicMs: () => nowMs, wallMs: () => 0, pace: () => pace } })
+  const { replica } = makeReplica(['a'], { clock: { monotonicMs: () => nowMs, wallMs: () => 0, ttlRate: () => pace } })
   turns(replica)
   const ttl = ttlMs && { ms: ttlMs, expirationMs: 1_800_000_000_000 }
   replica.write({ kind: 'set', path: '/k', value: 'x', dir: false, ttl, refresh: false }, () => {})

@@ -7,7 +7,7 @@ import { startDriven } from './driven.ts'
 
 test('requests time out even while the disk is hung', async () => {
   const clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
-  const { replica, log, write } = await startDriven({ requestMsMax: 300 }, { clock })
+  const { replica, log, write } = await startDriven({ requestTimeoutMs: 300 }, { clock })
   await expect.poll(() => write('/a')).toMatchObject({ ok: true })
   log.hold()
   expect(await Promise.all([write('/b'), write('/c')])).toMatchObject([{ ok: false }, { ok: false }])
@@ -49,7 +49,7 @@ test('the member leads again when the disk recovers, and applies only the write 
   tickAfter(replica, pass, 1001)
   // The first is in the log, so its fate is open; the second never left this member.
   expect(heard).toMatchObject([{ condition: 'MUSTER_TIMEOUT_LEADER_LOST' }, { condition: 'MUSTER_NO_LEADER' }])
-  replica.written()
+  replica.markWritten()
   turns(replica)
   expect(replica.roleView).toMatchObject({ role: 'leader', term: term + 1 })
   expect([replica.store.tree.find('/before')?.value, replica.store.tree.find('/late')]).toEqual(['x', undefined])

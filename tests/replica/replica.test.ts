@@ -18,11 +18,11 @@ describe('a replica in a single-member cluster', () => {
     expect(replica.poll()).toMatchObject({ sync: true })
     replica.flushResults()
     expect(heard).toEqual([])
-    replica.written()
+    replica.markWritten()
     expect(replica.poll()).toMatchObject({ sync: false })
     replica.flushResults()
     expect(heard).toMatchObject([{ ok: true }])
-    replica.written()
+    replica.markWritten()
   })
 
   test('leads in a new term, with its clock unchanged, after a pause longer than an election timeout', () => {
@@ -40,7 +40,7 @@ describe('a replica in a single-member cluster', () => {
     const heard: ReplicaWriteResult[] = []
     for (let i = 0; i < 11; i++) replica.write(setCommand('/a'), (answer) => heard.push(answer))
     expect(heard).toEqual([{ ok: false, condition: 'MUSTER_OVERLOADED', limit: 'inFlightMax' }])
-    expect(replica.waiting).toBe(10)
+    expect(replica.pendingRequestCount).toBe(10)
     replica.stop()
     expect(heard).toHaveLength(11)
     replica.write(setCommand('/a'), (answer) => heard.push(answer))
@@ -56,7 +56,7 @@ describe('a replica in a single-member cluster', () => {
     turns(replica)
     replica.write({ kind: 'delete', path: '/d', dir: false, recursive: true }, () => {})
     turns(replica)
-    expect([replica.store.storeIndex > 12_000, replica.store.sweeping]).toEqual([true, false])
+    expect([replica.store.storeIndex > 12_000, replica.store.isSweeping]).toEqual([true, false])
   })
 
   test('syncs on a flush request and calls back once the write is on disk', () => {
@@ -68,7 +68,7 @@ describe('a replica in a single-member cluster', () => {
     })
     expect(replica.poll()).toMatchObject({ sync: true })
     expect(isFlushed).toBe(false)
-    replica.written()
+    replica.markWritten()
     expect(isFlushed).toBe(true)
   })
 
@@ -76,8 +76,8 @@ describe('a replica in a single-member cluster', () => {
     const { replica } = makeReplica()
     expect(replica.poll()).toBeDefined()
     expect(() => replica.poll()).toThrow(/one turn at a time/)
-    replica.written()
-    expect(() => replica.written()).toThrow(/ends a turn/)
+    replica.markWritten()
+    expect(() => replica.markWritten()).toThrow(/ends a turn/)
   })
 })
 
@@ -90,7 +90,7 @@ describe('a replica in a three-member cluster', () => {
     expect(replica.poll()).toMatchObject({ sync: true })
     replica.flushResults()
     expect(sent).toEqual([])
-    replica.written()
+    replica.markWritten()
     expect(sent).toMatchObject([{ kind: 'voteReply', to: from, granted: true, term: 3 }])
   })
 
@@ -124,7 +124,7 @@ describe('a replica in a three-member cluster', () => {
     const snapshot = { index: 0, term: 0, stampMs: 0, membership: { voters: [replica.id], learners: [] } }
     const message = { kind: 'installSnapshot', from: replica.id, to: replica.id, term: 1, snapshot } as const
     const store = makeReplica().replica.store
-    replica.installStaged(message, { generation: 2, store }, (accepted) => heard.push(accepted))
+    replica.offerStagedSnapshot(message, { generation: 2, store }, (accepted) => heard.push(accepted))
     expect(heard).toEqual([false])
   })
 })

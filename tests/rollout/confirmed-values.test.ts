@@ -1,6 +1,6 @@
 /** Tests lists and hidden keys across releases that follow different paths. The simulation covers only plain values. */
 import { expect, test } from 'vitest'
-import { SILENT } from '../../src/agents/log.ts'
+import { SILENT_LOG } from '../../src/agents/log.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { readSnapshot } from '../../src/agents/render/feed.ts'
 import { lastGoodSettings, refusalsOf } from '../../src/rollout/confirmed-values.ts'
@@ -18,7 +18,9 @@ test.for([
   async ([theirs, ours], { signal }) => {
     const { client } = await startChanges()
     const read = async (path) =>
-      settingsOf(new Map([[path, [...(await readSnapshot(new DocumentSource(client, SILENT), path, signal)).values]]]))
+      settingsOf(
+        new Map([[path, [...(await readSnapshot(new DocumentSource(client, SILENT_LOG), path, signal)).values]]]),
+      )
     await put(client, 'db: {hosts: [a, b], port: 1}\nlog: info')
     const [good, expected] = [await read(theirs), await read(ours)]
     await put(client, 'db: {hosts: [c], port: "1", _new: x}')

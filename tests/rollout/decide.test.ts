@@ -5,12 +5,12 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { beginRound, coordinatorStep, isNewerThanTarget, participantStep } from '../../src/rollout/decide.ts'
-import { keysOf, parseCohort } from '../../src/rollout/records.ts'
+import { cohortKeysOf, parseCohort } from '../../src/rollout/records.ts'
 import { statusOf } from '../../src/rollout/status.ts'
 import { cases } from '../support/search.ts'
 
 const LANE = '/_rollouts/web/1'
-const KEYS = keysOf(LANE)
+const KEYS = cohortKeysOf(LANE)
 const SHARE = 0.34
 const COPIES_MAX = 9
 
@@ -112,7 +112,7 @@ class World {
     if (step?.kind === 'abort') copy.version = undefined
     if (step?.kind !== 'write') return void this.commit({ changes: [reporting(copy.report)] })
     const wasStopped = this.lane.state.failure !== undefined
-    const isMade = this.commit({ ...step.decision, changes: [...step.decision.changes, reporting(step.report)] })
+    const isMade = this.commit({ ...step.txn, changes: [...step.txn.changes, reporting(step.report)] })
     if (!isMade || isAnswerLost || step.version === undefined) return
     Object.assign(copy, { report: step.report, version: step.version })
     const count = (this.tried.get(step.report.trying) ?? 0) + 1

@@ -1,7 +1,7 @@
-/** Tests `SkippedTime`. Advancing the clock completes only when every member has seen the new time and has no due work left. */
+/** Tests `FastForwardClock`. Advancing the clock completes only when every member has seen the new time and has no due work left. */
 import { expect, test } from 'vitest'
 import type { RoleView } from '../../src/raft/ready.ts'
-import { SkippedTime } from '../../src/server/skipped-time.ts'
+import { FastForwardClock } from '../../src/server/fast-forward-clock.ts'
 
 /** A member whose turns are counted: it takes what was skipped in one, and removes what is due in later ones. */
 class Turning {
@@ -12,7 +12,7 @@ class Turning {
   dueTurns = 0
   #clockMs = 0
 
-  constructor(shared: SkippedTime, role: RoleView['role']) {
+  constructor(shared: FastForwardClock, role: RoleView['role']) {
     this.time = shared.createMemberClock()
     this.replica = {
       roleView: { role, term: 1, leader: undefined },
@@ -35,7 +35,7 @@ class Turning {
 }
 
 test('advance() waits until all due expirations are processed, and moves the clock only once', async () => {
-  const shared = new SkippedTime()
+  const shared = new FastForwardClock()
   const leader = new Turning(shared, 'leader')
   leader.dueTurns = 20
   await shared.advance(1_000)
@@ -44,7 +44,7 @@ test('advance() waits until all due expirations are processed, and moves the clo
 })
 
 test('a follower does not advance its own clock, and advance() waits until it receives the new time', async () => {
-  const shared = new SkippedTime()
+  const shared = new FastForwardClock()
   const leader = new Turning(shared, 'leader')
   const follower = new Turning(shared, 'follower')
   let isOver = false
@@ -58,7 +58,7 @@ test('a follower does not advance its own clock, and advance() waits until it re
 })
 
 test('an abort signal cancels advance() when there is no leader', async () => {
-  const shared = new SkippedTime()
+  const shared = new FastForwardClock()
   const follower = new Turning(shared, 'follower')
   const over = new AbortController()
   const passing = shared.advance(1_000, { signal: over.signal })

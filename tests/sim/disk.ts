@@ -130,7 +130,7 @@ export class SimDisk {
     return this.files.open({
       ...{ sync, appended: this.platter.appended, segmentBytes: random.pick(SEGMENT_BYTES) },
       isOver: () => process.isOver,
-      pause: () => new Promise((resolve) => process.next(resolve)),
+      pause: () => new Promise((resolve) => process.nextPass(resolve)),
     })
   }
 }

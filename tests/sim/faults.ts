@@ -140,7 +140,7 @@ export class Nemesis {
         this.operator?.change()
         if (this.#random.chance(this.#plan.changesInPairs)) this.operator?.change()
       },
-      handOver: () => (world.leader() ?? member).when((replica) => void replica.handOver()),
+      handOver: () => (world.leader() ?? member).when((replica) => void replica.transferLeadership()),
     }
     this.counts[fault] = (this.counts[fault] ?? 0) + 1
     deeds[fault]()

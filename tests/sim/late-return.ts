@@ -24,7 +24,7 @@ export async function returnLate(world: World): Promise<void> {
 
 /** It dies while the leader hands over, perhaps to it. When it is back it is asked for a read at once. */
 async function diesAsHeir(world: World, leader: SimMember, late: SimMember): Promise<void> {
-  leader.replica?.handOver()
+  leader.replica?.transferLeadership()
   world.crash(late)
   await goOnWithout(world, leader, late)
   const committed = leader.replica?.commitIndex ?? 0

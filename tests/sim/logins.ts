@@ -111,7 +111,7 @@ export class SimLogins {
     const write = this.#random.chance(0.5)
     const guard = this.#guardOf(member, replica)
     const caller = guard.identifySync({ socket: SOCKET, authorization })
-    const permit = caller && guard.permit(caller)
+    const permit = caller && guard.createPermit(caller)
     if (permit?.require((now) => now.may({ key: KEY, write, recursive: false })) !== true) return
     this.#count += 1
     const value = write ? `${login.name}-${this.#count}` : undefined
@@ -130,7 +130,7 @@ export class SimLogins {
       store: replica.store,
       freshness: { ageMs: 0, isStale: false },
       wallNowMs: () => 0,
-      healthy: (done) => done(true),
+      checkLeader: (done) => done(true),
       write: (command, done, _author, fence) =>
         void world.ask(member, { ...command, fence }, ({ answer }) => {
           if (answer !== undefined) done(typeof answer === 'string' ? { ok: false, condition: answer } : answer)
@@ -140,7 +140,7 @@ export class SimLogins {
     }
     const guard =
       this.#guards.get(replica) ??
-      new Guard({ member: port, audit: { failedLogin: () => {} }, clientCertAuth: false, limits: HTTP_LIMITS })
+      new Guard({ member: port, audit: { recordFailedLogin: () => {} }, clientCertAuth: false, limits: HTTP_LIMITS })
     this.#guards.set(replica, guard)
     return guard
   }

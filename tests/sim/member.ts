@@ -153,7 +153,7 @@ export class SimMember implements WatchedMember {
       this.#fresh = undefined
     }
     const disk = await this.disk.open(process)
-    const storeOptions: StoreOptions = { history: settings.history, historyReader: disk, nextPass: process.next }
+    const storeOptions: StoreOptions = { history: settings.history, historyReader: disk, nextPass: process.nextPass }
     const state = await disk.load(storeOptions)
     if (state === undefined) throw new TypeError('a member is formatted before it starts')
     const { raft: restored, store } = state
@@ -166,7 +166,7 @@ export class SimMember implements WatchedMember {
       settings: replicaSettings(settings, this.id, random.float),
       restored,
       // Disks keep their ids here. `lifecycle/` is where they do not.
-      roster: singleMemberBindings('f1', this.id, 'd1'),
+      bindings: singleMemberBindings('f1', this.id, 'd1'),
       store,
       transport: {
         send: (messages) => this.#parts.network.send(messages.filter(({ to }) => this.#mayReach(to))),
@@ -179,7 +179,7 @@ export class SimMember implements WatchedMember {
       wake: driver.wake,
       scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
       agreedLevel: this.#parts.agreedLevel,
-      removed: () => this.#parts.removed(this),
+      onRemoved: () => this.#parts.removed(this),
     })
     this.#guests.clear()
     this.#setRemotes(replica.members.remotes().keys())
@@ -196,8 +196,8 @@ export class SimMember implements WatchedMember {
     const { process, storage, driver, replica } = this.#running
     const pass = async (): Promise<void> => {
       const { history } = replica.store
-      const { damage, lostTo } = await storage.verify(() => new Promise((resolve) => process.next(resolve)))
-      history.clear(lostTo)
+      const { damage, lostUpToIndex } = await storage.verify(() => new Promise((resolve) => process.nextPass(resolve)))
+      history.clearUpTo(lostUpToIndex)
       if (damage !== undefined) return driver.repair().then(later)
       this.disk.isDamaged = false
       this.#parts.log.info({}, 'the data on the disk are whole')
@@ -274,8 +274,8 @@ export class SimMember implements WatchedMember {
       judge.polled(this, status, timeline.nowMs)
       return write
     }
-    const overlap = replica.overlap.bind(replica)
-    replica.overlap = (): boolean => {
+    const overlap = replica.workDuringWrite.bind(replica)
+    replica.workDuringWrite = (): boolean => {
       const { commitIndex, lastIndex } = replica.status()
       if (!overlap()) return false
       if (replica.commitIndex > commitIndex) moment('committed')

@@ -3,11 +3,11 @@
  *
  * No callback runs while the process is paused or after it has exited. member.ts decides what runs on it.
  */
-import type { Loop } from '../../src/replica/ports.ts'
+import type { EventLoop } from '../../src/replica/ports.ts'
 import type { Prng } from './prng.ts'
 import type { Timeline } from './timeline.ts'
 
-export class SimProcess implements Loop {
+export class SimProcess implements EventLoop {
   readonly #timeline: Timeline
   readonly #random: Prng
   /** Milliseconds of this machine for one of the world. */
@@ -35,7 +35,7 @@ export class SimProcess implements Loop {
     else if (this.#state === 'paused') this.#deferred.push(() => this.run(act))
   }
 
-  readonly next = (act: () => void): void => {
+  readonly nextPass = (act: () => void): void => {
     this.#timeline.in(this.#random.between(0.01, 0.1), () => this.run(act))
   }
 
@@ -43,7 +43,7 @@ export class SimProcess implements Loop {
     this.#timeline.in(ms / this.#rate, () => this.run(act))
   }
 
-  timer(ms: number, act: () => void): () => void {
+  createTimer(ms: number, act: () => void): () => void {
     let latest = 0
     return () => {
       const setting = ++latest

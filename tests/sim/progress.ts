@@ -103,7 +103,7 @@ async function mustBecome(world: World, well: readonly SimMember[], what: string
   if (await world.until(() => isSettled(world, well), SETTLE_MS_MAX)) return
   const states = well.map((member) => {
     const status = member.replica?.status()
-    return `${member.name}: ${status === undefined ? 'down' : JSON.stringify({ ...status, membership: undefined, waiting: member.replica?.waiting })}`
+    return `${member.name}: ${status === undefined ? 'down' : JSON.stringify({ ...status, membership: undefined, waiting: member.replica?.pendingRequestCount })}`
   })
   throw new SimFailure('no progress', `${what} within ${SETTLE_MS_MAX} ms\n${states.join('\n')}`)
 }

@@ -118,7 +118,7 @@ describe('leadership', () => {
     const { leader } = roles(world)
     const { writes, stop } = load(world, world.members, 1)
     await world.run(50)
-    leader.replica?.handOver()
+    leader.replica?.transferLeadership()
     await world.mustReach('the leader keeps leading', () => leader.replica?.roleView.role !== 'leader', ELECTION_MS)
     const next = await mustAgree(world, world.members)
     expect(next).not.toBe(leader)
@@ -191,7 +191,7 @@ describe('writes', () => {
       await world.run(1)
       world.network.odds = calm
       // The leader is deposed and, half the time, elected again before the message reaches it.
-      leader.replica?.handOver()
+      leader.replica?.transferLeadership()
       await world.mustReach('no hand-over', () => world.leader() !== undefined && world.leader() !== leader, SOON_MS)
       await world.mustReach('no answer', () => asked.answer !== undefined, SOON_MS)
       world.pause(world.leader() ?? other)
@@ -507,7 +507,7 @@ describe('clocks and TTLs', () => {
       const { leader, followers } = roles(world)
       // The next leader hears little of this one's clock.
       await world.run(33)
-      leader.replica?.handOver()
+      leader.replica?.transferLeadership()
       await world.mustReach(
         'no hand-over',
         () => world.leader() !== undefined && world.leader() !== leader,
@@ -517,7 +517,7 @@ describe('clocks and TTLs', () => {
       await write(world, between, setCommand('/t', 'x', 39))
       for (const other of followers) if (other !== between) world.isolate(other)
       world.network.mend(leader.id, between.id)
-      between.replica?.handOver()
+      between.replica?.transferLeadership()
       await world.run(80)
       await end(world)
     }
@@ -558,7 +558,7 @@ describe('watchers', () => {
       stream: true,
       since: 0,
       deliver: (event) => seen.push(event.index) > 0,
-      closed: () => seen.push(Number.NaN),
+      onClosed: () => seen.push(Number.NaN),
     })
     await loseSightOf(world, behind)
     await fill(world, leader, 60)

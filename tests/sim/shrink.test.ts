@@ -30,7 +30,7 @@ const DEEDS = {
   cut: async (world, a, b) => world.network.cut(world.member(a).id, world.member(b).id),
   isolate: async (world, a) => world.isolate(world.member(a)),
   mend: async (world) => world.network.mendAll(),
-  handOver: async (world) => world.leader()?.when((replica) => void replica.handOver()),
+  handOver: async (world) => world.leader()?.when((replica) => void replica.transferLeadership()),
   slowDisk: async (world, a, b) => {
     world.diskSpeeds[a % world.members.length] = { msMin: b / 4, msMax: b }
   },

@@ -84,7 +84,7 @@ export class SnapshotCarrier {
     const key = `${from.name}>${to.name}`
     const fromLife = from.life
     const report = (ok: boolean): void => {
-      if (from.life === fromLife) from.when((replica) => replica.snapshotSent(to.id, ok))
+      if (from.life === fromLife) from.when((replica) => replica.onSnapshotSent(to.id, ok))
     }
     if (this.#transfers.has(key) || to.life === 0) {
       this.#parts.timeline.in(0.1, () => report(false))
@@ -129,14 +129,14 @@ export class SnapshotCarrier {
     await this.#pass(transfer)
     const outgoing = await from.driver?.openSnapshot(offer)
     if (outgoing === undefined) throw new Broken('the term of the offer is over')
-    const { offer: message } = outgoing
+    const { message } = outgoing
     if (message.snapshot.index < offer.snapshot.index) {
       throw wrong('a snapshot shows less than was offered')
     }
     this.#parts.sent(from, message)
     await this.#pass(transfer)
     transfer.isStaging = true
-    const accepted = (await to.driver?.stage(message, this.#pieces(transfer, outgoing.chunks))) === true
+    const accepted = (await to.driver?.stageSnapshot(message, this.#pieces(transfer, outgoing.chunks))) === true
     transfer.isStaging = false
     this.#parts.note(
       `${to.name} ${accepted ? 'took' : 'did not take'} a snapshot at ${message.snapshot.index} of ${from.name}`,

@@ -131,10 +131,10 @@ export class SimWatcher implements Connected {
       stream: this.#isStream,
       since,
       deliver: (event) => !isAlive() || this.#guarded(() => this.#deliver(registration, event)),
-      closed: (reason) => {
+      onClosed: (reason) => {
         if (isAlive()) this.#guarded(() => this.#closed(registration, reason))
       },
-      ready: () => this.#ready(),
+      whenReady: () => this.#ready(),
     })
     switch (answer.kind) {
       case 'registered':

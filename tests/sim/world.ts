@@ -11,7 +11,7 @@ import type { MemberId } from '../../src/raft/types.ts'
 import type { StoredMemberState } from '../../src/replica/disk.ts'
 import type { RequestFailureCode } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
-import { bootstrap, initialMemberId } from '../../src/replica/start/bootstrap.ts'
+import { bootstrapState, initialMemberId } from '../../src/replica/start/bootstrap.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { Write } from './checker.ts'
@@ -104,7 +104,7 @@ export class World {
     this.network = new SimNetwork(this.timeline, this.random.fork(), {
       lifeOf: (id) => this.#find(id)?.life ?? 0,
       deliver: (to, messages) => this.byId(to).deliver(messages),
-      dropped: (from, to, unsent) => this.byId(from).when((replica) => replica.unreachable(to, unsent)),
+      dropped: (from, to, unsent) => this.byId(from).when((replica) => replica.onUnreachable(to, unsent)),
     })
     this.snapshots = new SnapshotCarrier({
       timeline: this.timeline,
@@ -181,7 +181,7 @@ export class World {
     await this.#advance(this.nowMs + ms, undefined)
   }
 
-  /** Lets time pass until `holds`, at most `msMax`. Returns whether it does. */
+  /** Lets time pass until `holds`, at most `timeoutMs`. Returns whether it does. */
   async until(holds: () => boolean, msMax: number): Promise<boolean> {
     if (holds()) return true
     return this.#advance(this.nowMs + msMax, holds)
@@ -211,7 +211,7 @@ export class World {
       if (life === 0 || this.network.isCut(id, other.id) || this.network.isCut(other.id, id)) continue
       this.timeline.in(this.random.between(1, GONE_MS_MAX), () => {
         const isRefused = !this.network.isCut(other.id, id) && !member.isUp
-        if (other.life === life && isRefused) other.when((replica) => replica.gone(id))
+        if (other.life === life && isRefused) other.when((replica) => replica.onPeerGone(id))
       })
     }
   }
@@ -223,7 +223,7 @@ export class World {
       try {
         if (await member.start()) this.note(`${member.name} starts: applied ${member.replica?.store.appliedIndex}`)
         else this.retire(member)
-        for (const other of this.others(member)) if (other.isUp) other.when((replica) => replica.connected())
+        for (const other of this.others(member)) if (other.isUp) other.when((replica) => replica.onConnected())
       } catch (error) {
         if (!isDamage(error) || !member.disk.isDamaged) throw error
         this.note(`${member.name} does not start: its data are damaged`)
@@ -239,7 +239,7 @@ export class World {
     const { life, replica, driver } = member
     if (replica === undefined || driver === undefined || member.isPaused) return
     this.note(`${member.name} is told to stop`)
-    replica.handOver()
+    replica.transferLeadership()
     this.timeline.in(STOP_MS, () => {
       if (member.life !== life) return
       replica.stop()
@@ -377,7 +377,7 @@ export class World {
     const initial = names.map((name, place) => ({ name, peerUrls: [`http://127.0.0.1:${2380 + place}`] }))
     for (const { name, peerUrls } of initial) {
       const member = this.#make(name, initialMemberId(peerUrls, 'sim'))
-      member.format(bootstrap(initial, name, 'sim', { history: this.settings.history }))
+      member.format(bootstrapState(initial, name, 'sim', { history: this.settings.history }))
       this.members.push(member)
     }
   }

@@ -23,7 +23,7 @@ function watch(rig: StoreRig, since: number, stream = true) {
     stream,
     since,
     deliver: (event) => events.push(event) > 0,
-    closed: (reason) => ends.push(reason),
+    onClosed: (reason) => ends.push(reason),
   })
   return { events, ends, answer }
 }
@@ -107,7 +107,7 @@ test('the advanced index and the cleared history survive a restart', async () =>
   const options = { historyReader: disk }
   const again = new StoreRig(options, await disk.restore(options))
   expect(again.store.digest()).toBe(rig.store.digest())
-  expect(again.store.marks).toEqual(rig.store.marks)
+  expect(again.store.stateMeta).toEqual(rig.store.stateMeta)
   expect(watch(again, 5).answer).toMatchObject({ kind: 'cleared', oldest: 51 })
   expect(again.do(command.set('/k', 'v')).index).toBe(51)
 })

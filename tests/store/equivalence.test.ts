@@ -59,7 +59,7 @@ async function history(store: StateMachine, disk: SavedStore): Promise<Event[]> 
   const events: Event[] = []
   for (let from = store.history.clearedTo + 1; from < store.history.memoryFrom; ) {
     const some = await disk.read(from)
-    if ('lostTo' in some) throw new Error(`events up to ${some.lostTo} are lost`)
+    if ('lostUpToIndex' in some) throw new Error(`events up to ${some.lostUpToIndex} are lost`)
     const last = some.at(-1)
     if (last === undefined) break
     events.push(...some.filter((event) => event.index < store.history.memoryFrom))
@@ -80,7 +80,7 @@ async function expectSame(
 ): Promise<void> {
   expect(found.digest()).toBe(wanted.digest())
   expect(found.tree.checksum.data).toEqual(wanted.tree.checksum.data)
-  expect(found.marks).toEqual(wanted.marks)
+  expect(found.stateMeta).toEqual(wanted.stateMeta)
   expect(found.members.list()).toEqual(wanted.members.list())
   expect(found.nextDeadlineMs()).toBe(wanted.nextDeadlineMs())
   expect(found.history.length).toBe(wanted.history.length)
@@ -122,7 +122,7 @@ test('replaying the log on top of the last checkpoint reproduces the live state'
         again.apply(asked)
       }
       expect(again.store.digest()).toBe(rig.store.digest())
-      expect(again.store.marks).toEqual(rig.store.marks)
+      expect(again.store.stateMeta).toEqual(rig.store.stateMeta)
       again.store.captureCheckpoint()
       rig.store.captureCheckpoint()
       expect(again.store.history.length).toBe(rig.store.history.length)
@@ -146,11 +146,11 @@ describe('a removed directory too large to clean up in one pass', () => {
   test('is cleaned up incrementally, exposes no TTL deadlines, and leaves the disk with the next checkpoint', async () => {
     const { rig, disk } = await filled()
     let rounds = 0
-    for (; rounds < 10 && rig.store.sweeping; rounds += 1) {
+    for (; rounds < 10 && rig.store.isSweeping; rounds += 1) {
       expect(rig.store.nextDeadlineMs()).toBeUndefined()
       rig.store.sweep()
     }
-    expect([rounds > 2, rig.store.sweeping]).toEqual([true, false])
+    expect([rounds > 2, rig.store.isSweeping]).toEqual([true, false])
     await disk.save(rig.store)
     expect(disk.nodeCount).toBe(0)
     expect([...rig.store.captureCheckpoint().changes]).toEqual([])

@@ -4,7 +4,7 @@
  * Controls which member leads and what each applies, and can make a peer port respond incorrectly. Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
-import type { ComparisonPort } from '../../src/peer/comparison.ts'
+import type { ComparisonHandlers } from '../../src/peer/comparison.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import { type MemberId, memberId } from '../../src/raft/types.ts'
 import { Alarms } from '../../src/replica/health/alarms.ts'
@@ -17,7 +17,7 @@ const PACE = { pollIntervalMs: 10, intervalMs: 20, afterJoinIntervalMs: 10, time
 
 export interface ComparedOptions {
   /** Answers in place of the member. Null: it is of a release that knows nothing of comparisons. */
-  readonly port?: ComparisonPort | null
+  readonly port?: ComparisonHandlers | null
 }
 
 export class ComparedTree {
@@ -31,7 +31,7 @@ export class ComparedTree {
 
   constructor(id: string, { port }: ComparedOptions = {}) {
     this.id = memberId(id)
-    const own: ComparisonPort = {
+    const own: ComparisonHandlers = {
       digestAt: (index, signal) => this.comparisons.digestAt(index, signal),
       onComparisonResult: (verdict) => this.comparisons.onComparisonResult(verdict),
     }

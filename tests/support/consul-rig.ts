@@ -1,11 +1,11 @@
 /** Service instances and request helpers for tests of the Consul API. Contains no assertions. */
-import { keysOf } from '../../src/catalog/layouts/keys.ts'
+import { registrationKeysOf } from '../../src/catalog/layouts/keys.ts'
 import { makeInstance, type ServiceInstance } from '../../src/catalog/record.ts'
 
 /** The keys that an agent writes, in their order. */
 export function instanceKeys(name: string, id: string, more: Partial<ServiceInstance> = {}) {
   const instance = makeInstance({ name, id, host: '10.0.0.5', port: 80, ttl: 30, ...more })
-  return keysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: 80 })
+  return registrationKeysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: 80 })
 }
 
 /** As a command of the store has it. */

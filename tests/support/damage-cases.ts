@@ -77,7 +77,7 @@ export async function expectWhole(member: LoneMember, { content, events }: Ackno
   const known = new Map(events.map((event) => [event.index, textOf(event)]))
   for (let from = Math.max(member.store.history.clearedTo + 1, events[0]?.index ?? 0); ; ) {
     const read = await member.disk.read(from)
-    if ('lostTo' in read) from = read.lostTo + 1
+    if ('lostUpToIndex' in read) from = read.lostUpToIndex + 1
     else if (read.length === 0) break
     else for (const event of read) expect(textOf(event)).toBe(known.get(from++))
   }

@@ -12,14 +12,14 @@ import { NO_INCARNATION, singleMemberBindings } from '../../src/replica/membersh
 import { Replica } from '../../src/replica/replica.ts'
 import type { ReplicaWriteResult } from '../../src/replica/requests/waiters.ts'
 import { bindingMetadata, saveState } from '../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../src/replica/start/bootstrap.ts'
 import { systemClock } from '../../src/server/clock.ts'
 import { Scrub } from '../../src/server/health/scrub.ts'
 import { replicaSettings } from '../../src/server/start/settings.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
-import { receiveState } from '../../src/store/saving/snapshot.ts'
+import { receiveSnapshot } from '../../src/store/saving/snapshot.ts'
 import { captureNodes } from '../../src/store/saving/state-capture.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { RecordedLog } from './peer-members.ts'
@@ -126,9 +126,9 @@ export class LoneMember {
         log: { ...settings.log, entriesMax: bounds.logEntries },
         checkpoint: { ...settings.checkpoint, entries: bounds.checkpointEntries },
         // A busy machine must not end its office, or a request.
-        ...{ electionTimeoutMs: 600_000, requestMsMax: 600_000 },
+        ...{ electionTimeoutMs: 600_000, requestTimeoutMs: 600_000 },
       },
-      ...{ restored: state.raft, store: state.store, roster: rosterOf(state) },
+      ...{ restored: state.raft, store: state.store, bindings: rosterOf(state) },
       transport: { send: () => {}, setRemotes: () => {} },
       ...{ clock: systemClock, log, firstSeq: systemClock.wallMs() * 100, wake: driver.wake },
     })
@@ -214,7 +214,7 @@ export class LoneMember {
 
   /** What another member makes of a snapshot of this one. */
   async snapshot(): Promise<StateMachine> {
-    return receiveState((await this.#driver.openState()).chunks, { add: async () => {} })
+    return receiveSnapshot((await this.#driver.openStateView()).chunks, { add: async () => {} })
   }
 
   /** Ends without a last checkpoint. */
@@ -246,7 +246,7 @@ function rosterOf({ raft }: StoredMemberState) {
 }
 
 async function found(disk: Database, options: StoreOptions): Promise<StoredMemberState> {
-  const state = bootstrap([{ name: 'default', peerUrls: ['http://127.0.0.1:2'] }], 'default', 'test', options)
+  const state = bootstrapState([{ name: 'default', peerUrls: ['http://127.0.0.1:2'] }], 'default', 'test', options)
   await saveState(disk, state, bindingMetadata(rosterOf(state)))
   return state
 }

@@ -11,7 +11,7 @@ import { Database } from '../../src/disk/database.ts'
 import { type Entry, EntryKind } from '../../src/raft/types.ts'
 import type { StoredMemberState } from '../../src/replica/disk.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../src/replica/start/bootstrap.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'
 
 const KEYS = 50
@@ -27,7 +27,7 @@ function valueAt(index: number): string {
 }
 
 async function found(): Promise<StoredMemberState> {
-  const state = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
+  const state = bootstrapState([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
   await saveState(disk, state)
   return state
 }
@@ -43,8 +43,8 @@ async function saveAndTrim(isWhole: boolean): Promise<void> {
   const { membership } = raft
   const cut = store.captureCheckpoint(isWhole)
   if (!(await disk.checkpoint({ ...cut, membership }))) throw new Error('the checkpoint is damaged')
-  cut.saved()
-  const { appliedIndex: index, appliedTerm: term, stampMs } = cut.marks
+  cut.markSaved()
+  const { appliedIndex: index, appliedTerm: term, stampMs } = cut.stateMeta
   await disk.write({ metadata: { logStart: { index, term, stampMs, membership } } }, true)
 }
 

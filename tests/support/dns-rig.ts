@@ -9,11 +9,11 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type DecodedPacket, decode, encode, type RecordType } from 'dns-packet'
 import { onTestFinished } from 'vitest'
-import { followedStore } from '../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
 import { type RawDnsSettings, resolveDnsSettings } from '../../src/agents/dns/settings.ts'
-import { SILENT } from '../../src/agents/log.ts'
-import { keysOf } from '../../src/catalog/layouts/keys.ts'
+import { SILENT_LOG } from '../../src/agents/log.ts'
+import { registrationKeysOf } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
 import { makeInstance, type ServiceInstance } from '../../src/catalog/record.ts'
 import type { MusterClient } from '../../src/client/client.ts'
@@ -36,7 +36,11 @@ export interface DnsRig extends StoreWire {
 export async function startDnsRig(words: RawDnsSettings = {}): Promise<DnsRig> {
   const wire = await startStoreWire()
   const settings = resolveDnsSettings({ listen: '127.0.0.1:0', ...words })
-  const server = await DnsServer.open(settings, followedStore(wire.client, settings.prefix, SILENT), SILENT)
+  const server = await DnsServer.open(
+    settings,
+    createFollowedStore(wire.client, settings.prefix, SILENT_LOG),
+    SILENT_LOG,
+  )
   onTestFinished(() => server.close())
   const port = server.addresses[0]?.port ?? 0
   const resolver = resolverAt(port)
@@ -66,7 +70,7 @@ export async function startDnsRig(words: RawDnsSettings = {}): Promise<DnsRig> {
 
 async function announce(client: MusterClient, instance: ServiceInstance, layout: LayoutName): Promise<void> {
   const place = { prefix: '/services', domain: 'skydns.local', exposedPort: 80 }
-  for (const { path, value } of keysOf(instance, [layout], place)) await client.set(path, value)
+  for (const { path, value } of registrationKeysOf(instance, [layout], place)) await client.set(path, value)
 }
 
 /** Node's resolver, asking this port alone. */

@@ -72,7 +72,7 @@ export class FakeKeyStore implements KeyStore {
       const value = this.keys.get(path)
       const permanent = this.permanent.has(path)
       this.#set(path, value, ttl)
-      return { value: value ?? '', directory: value === undefined, permanent, isEmptied: false }
+      return { value: value ?? '', directory: value === undefined, permanent, wasValueErased: false }
     })
   }
 
@@ -90,7 +90,7 @@ export class FakeKeyStore implements KeyStore {
     return this
   }
 
-  removeIf(path: string, value: string): ReturnType<KeyStore['removeIf']> {
+  removeIfValue(path: string, value: string): ReturnType<KeyStore['removeIfValue']> {
     // As the client does: the API cannot compare with nothing.
     if (value === '') return Promise.reject(new RangeError('prevValue is empty'))
     return this.#do('remove', path, () => {

@@ -17,7 +17,7 @@ import type {
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { LEVEL_BASE } from '../../src/store/commands/feature-level.ts'
-import { UNCONDITIONAL } from '../../src/store/commands/fence.ts'
+import { UNCONDITIONAL_FENCE } from '../../src/store/commands/fence.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
@@ -48,7 +48,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   leaderChanges = 1
   learnerIds: readonly string[] = []
   dataBytes: number | undefined = 4096
-  exportedWallMs = 0
+  lastExportWallMs = 0
   wrong: readonly AlarmView[] = []
   readonly memberChanges = new FakeMemberChanges()
   savedPieces: readonly string[] = ['a ', 'saved ', 'state']
@@ -77,7 +77,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
     return this.store.appliedIndex
   }
 
-  get waiting(): number {
+  get inFlightCount(): number {
     return this.held.length
   }
 
@@ -89,7 +89,12 @@ export class FakeMember implements MemberPort, ConsensusPort {
     return WALL_MS - 60_000 + this.elapsedMs
   }
 
-  write(command: Command, done: (answer: ClusterWriteResult) => void, author?: string, fence = UNCONDITIONAL): void {
+  write(
+    command: Command,
+    done: (answer: ClusterWriteResult) => void,
+    author?: string,
+    fence = UNCONDITIONAL_FENCE,
+  ): void {
     const signed = author !== undefined ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
     this.#soon(() => {
       if (this.refusal !== undefined) done(refusalOf(this.refusal))
@@ -100,8 +105,8 @@ export class FakeMember implements MemberPort, ConsensusPort {
   renew(renewal, done): void {
     this.write({ kind: 'renew', renewals: [renewal] }, (answer) => {
       if (!answer.ok) done(answer)
-      else if (answer.fenced.has(0)) done(this.store.tree.fail(ErrorCode.unauthorized, ''))
-      else done({ ok: true, index: answer.event.index, found: answer.found })
+      else if (answer.rejectedRenewals.has(0)) done(this.store.tree.fail(ErrorCode.unauthorized, ''))
+      else done({ ok: true, index: answer.event.index, found: answer.renewedNodes })
     })
   }
 
@@ -135,7 +140,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   }
 
   /** Three pieces, and no file that anybody could read. */
-  async openSavedState(): Promise<BackupStream> {
+  async openBackup(): Promise<BackupStream> {
     const { storeIndex: index, savedPieces: pieces } = this
     return {
       index,
@@ -164,7 +169,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   freshness = { ageMs: 0, isStale: false }
   membersVersion = 0
 
-  healthy(done: (ok: boolean) => void): void {
+  checkLeader(done: (ok: boolean) => void): void {
     done(this.knowsLeader)
   }
 
@@ -202,7 +207,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   }
 
   recordExport(): void {
-    this.exportedWallMs = this.wallNowMs()
+    this.lastExportWallMs = this.wallNowMs()
   }
 
   peerTraffic(): readonly PeerTraffic[] {

@@ -87,7 +87,7 @@ export class MemberProcess {
     return this.#lives.map((child) => child.stdout + child.stderr).join('')
   }
 
-  /** Starts a process on its data and ports. Returns before it serves; see `untilReady`. */
+  /** Starts a process on its data and ports. Returns before it serves; see `waitUntilReady`. */
   spawn(): void {
     if (this.running) throw new Error(`member ${this.name} runs already`)
     const { nodeArgs = [LAUNCHER_OPTION], program = MUSTERD, env } = this.spec

@@ -88,14 +88,14 @@ export class MemoryFiles {
       <Parts extends unknown[], Result>(act: (...parts: Parts) => Result) =>
       async (...parts: Parts): Promise<Result> =>
         access.isOver?.() ? new Promise<never>(() => {}) : act(...parts)
-    const damaged: Files['damaged'] = (damage) => dataDamaged('memory', damage)
+    const damaged: Files['damageError'] = (damage) => dataDamaged('memory', damage)
     const found = <T>(file: string, content: T | undefined): T => {
       if (content === undefined) throw damaged({ file, what: 'it is missing', missing: ANY_KEY_LOST })
       return content
     }
     const change = (act: () => void) => (access.isOver?.() ? undefined : act())
     return {
-      damaged,
+      damageError: damaged,
       list: alive((folder) => this.#list(folder)),
       read: alive((path) => Buffer.from(found(path, this.files.get(path)))),
       readRanges: alive((path, ranges) => {
@@ -104,8 +104,8 @@ export class MemoryFiles {
       }),
       openToAppend: alive((path, length) => this.#openToAppend(path, length, access)),
       remove: alive((path) => this.#remove(path)),
-      readMark: alive(() => this.mark),
-      openMark: alive(() => {
+      readSyncMark: alive(() => this.mark),
+      openSyncMark: alive(() => {
         this.mark ??= 0
         return {
           record: (count) => change(() => this.#note(count)),
@@ -119,7 +119,7 @@ export class MemoryFiles {
         take(block, 0, block.count)
         return undefined
       }),
-      trimDb: () => DONE,
+      removeObsoleteDbFiles: () => DONE,
       diskSpace: async () => this.room,
       openDb: alive((folder, original) => {
         this.tables.set(folder, new Map(original === undefined ? [] : found(original, this.tables.get(original))))

@@ -1,7 +1,7 @@
 /** Members that have only a peer layer: real sockets on loopback, recorded events. */
 
 import { crc32 } from 'node:zlib'
-import type { ComparisonPort } from '../../src/peer/comparison.ts'
+import type { ComparisonHandlers } from '../../src/peer/comparison.ts'
 import {
   PEER_LIMITS,
   type PeerIdentity,
@@ -31,15 +31,15 @@ export const QUICK_LIMITS: PeerLimits = {
   backoffMsMin: 10,
   backoffMsMax: 100,
   stableStreamMs: 0,
-  requestHeadMs: 2_000,
-  closeMs: 200,
+  headersTimeoutMs: 2_000,
+  closeTimeoutMs: 200,
 }
 
 /** For tests of closing: no timeout ends a connection in its place. */
 export const NO_TIMEOUTS = {
   keepAliveTimeoutMs: NEVER_MS,
   dialTimeoutMs: NEVER_MS,
-  requestHeadMs: NEVER_MS,
+  headersTimeoutMs: NEVER_MS,
   snapshotIdleMs: NEVER_MS,
 }
 
@@ -84,7 +84,7 @@ export interface TestMemberOptions {
   readonly limits?: Partial<PeerLimits>
   readonly source?: SnapshotSource
   readonly sink?: SnapshotSink
-  readonly comparisons?: ComparisonPort
+  readonly comparisons?: ComparisonHandlers
   readonly isMember?: (id: MemberId) => boolean
   readonly isRemoved?: (id: MemberId) => boolean
   /** Makes https of every URL. */
@@ -133,21 +133,21 @@ export class TestMember {
           this.received.push(...messages)
           options.onReceive?.(messages)
         },
-        unreachable: (id: MemberId, unsent: readonly Propose[]) => {
+        onUnreachable: (id: MemberId, unsent: readonly Propose[]) => {
           this.unreachable.push(id)
           this.unsent.push(...unsent)
         },
-        connected: () => {
+        onConnected: () => {
           this.connections += 1
         },
-        gone: (id: MemberId) => void this.gone.push(id),
-        snapshotSent: (id: MemberId, ok: boolean) => void this.snapshots.push({ id, ok }),
+        onPeerGone: (id: MemberId) => void this.gone.push(id),
+        onSnapshotSent: (id: MemberId, ok: boolean) => void this.snapshots.push({ id, ok }),
       },
     }
     this.transport = new PeerTransport({
       ...shared,
       snapshotSource: options.source ?? chunkSource([]),
-      removed: (by) => void this.removedBy.push(by),
+      onRemoved: (by) => void this.removedBy.push(by),
     })
     this.server = new PeerServer({
       ...shared,
@@ -193,7 +193,7 @@ export function chunkSource(chunks: readonly Uint8Array[]): SnapshotSource {
   return {
     async open(offer) {
       return {
-        offer,
+        message: offer,
         chunks: (async function* () {
           yield* chunks
         })(),
@@ -281,7 +281,7 @@ export function identityOf(id: string): PeerIdentity {
     memberId: memberId(id),
     heartbeatMs: 100,
     electionMs: 1_000,
-    roster,
-    levels: { inUse: 3, agreed: 4, supported: 4 },
+    bindings: roster,
+    featureLevels: { inUse: 3, agreed: 4, supported: 4 },
   }
 }

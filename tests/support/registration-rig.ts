@@ -5,7 +5,7 @@
  */
 
 import { onTestFinished } from 'vitest'
-import { Heartbeat } from '../../src/agents/register/heartbeat.ts'
+import { SharedHeartbeat } from '../../src/agents/register/heartbeat.ts'
 import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
@@ -34,9 +34,9 @@ export function registrationRig(times: Times = {}) {
   const registration = new Registration({
     store,
     settings,
-    storeGate: new Semaphore(1),
-    outages: new OutageLog(log),
-    heartbeat: new Heartbeat(store, refreshMs),
+    storeSemaphore: new Semaphore(1),
+    outageLog: new OutageLog(log),
+    heartbeat: new SharedHeartbeat(store, refreshMs),
     log,
   })
   onTestFinished(async () => {

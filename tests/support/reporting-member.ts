@@ -4,9 +4,9 @@
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { onTestFinished } from 'vitest'
-import { mapMetrics, type PeerReport, type ReportPort } from '../../src/peer/report.ts'
+import { mapMetrics, type PeerReport, type ReportHandlers } from '../../src/peer/report.ts'
 import { PeerServer } from '../../src/peer/server.ts'
-import type { VitalsPort } from '../../src/peer/vitals.ts'
+import type { VitalsHandlers } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { freePort } from './free-port.ts'
 import { collectingSink, QUICK_LIMITS, realClock, TestMember } from './peer-members.ts'
@@ -29,14 +29,14 @@ export interface ReportingMember {
 /** Serves `reports` as the member `id`. */
 export async function reportingMember(
   id: string,
-  reports: ReportPort,
+  reports: ReportHandlers,
   isMember: () => boolean = () => true,
-  vitals?: VitalsPort,
+  vitals?: VitalsHandlers,
 ): Promise<ReportingMember> {
   const peer = new TestMember({ id })
   const server = new PeerServer({
     ...{ identity: peer.identity, log: peer.log, clock: realClock, random: Math.random, limits: QUICK_LIMITS },
-    events: { receive() {}, unreachable() {}, connected() {}, gone() {}, snapshotSent() {} },
+    events: { receive() {}, onUnreachable() {}, onConnected() {}, onPeerGone() {}, onSnapshotSent() {} },
     ...{ transport: peer.transport, snapshotSink: collectingSink().sink, reports, ...(vitals && { vitals }) },
     ...{ isMember, isRemoved: () => false, members: () => [], appliedIndex: () => 0, version: () => '{}' },
   })

@@ -1,7 +1,7 @@
 /** Runs instances of one service under real supervisors. Their program is `witness-server.cjs`. Everything stops when the test ends. */
 import { join } from 'node:path'
 import { expect, onTestFailed } from 'vitest'
-import { allInstances } from '../../src/agents/register/permanent.ts'
+import { readAllInstances } from '../../src/agents/register/permanent.ts'
 import { NODE } from './child.ts'
 import { quoted } from './commands.ts'
 import { eventually } from './eventually.ts'
@@ -16,7 +16,7 @@ export async function startRunRig({ urls: [url] }, name) {
   const shell = await openShell({ MUSTER_ENDPOINTS: url, STORE_URL: url })
   const client = patientClientOf([url])
   const set = (value, key = 'value') => client.set(`/config/${name}/${key}`, value)
-  const instances = () => allInstances(client, name, { prefix: '/services' })
+  const instances = () => readAllInstances(client, name, { prefix: '/services' })
   const start = (line) => {
     const child = shell.start(`exec ${line}`)
     onTestFailed(() => console.error(`--- ${line}\n${child.stdout}${child.stderr.slice(-3000)}`))

@@ -1,6 +1,6 @@
 /** Builds the bytes of a snapshot file from a store that a test has filled. */
 import { type SnapshotHeader, writeSnapshot } from '../../src/disk/backup/format.ts'
-import { sendState } from '../../src/store/saving/snapshot.ts'
+import { encodeSnapshot } from '../../src/store/saving/snapshot.ts'
 import { StoreRig } from './store-rig.ts'
 
 /** @param head what differs from what the store says. */
@@ -10,13 +10,13 @@ export async function savedSnapshot(
 ): Promise<{ readonly rig: StoreRig; readonly bytes: Buffer }> {
   const rig = new StoreRig()
   fill(rig)
-  const { marks } = rig.store
+  const { stateMeta } = rig.store
   // No cut was taken, so all events are in memory.
-  const chunks = sendState(rig.store.captureImage(), { read: async () => [] }, async () => {})
+  const chunks = encodeSnapshot(rig.store.captureImage(), { read: async () => [] }, async () => {})
   const pieces: Buffer[] = []
   const said = {
     ...{ takenAt: '2026-11-21T17:25:00.000Z', version: '0.0.0', clusterId: 'c1', member: 'm1' },
-    ...{ index: marks.storeIndex, clockMs: marks.stampMs, ...head },
+    ...{ index: stateMeta.storeIndex, clockMs: stateMeta.stampMs, ...head },
   }
   for await (const piece of writeSnapshot(said, chunks)) pieces.push(piece)
   return { rig, bytes: Buffer.concat(pieces) }

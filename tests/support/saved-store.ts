@@ -12,7 +12,7 @@ import { saveState } from '../../src/replica/saving/save-state.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import type { HistoryReader } from '../../src/store/ports.ts'
 import { Section } from '../../src/store/saving/rows.ts'
-import { receiveState, sendState } from '../../src/store/saving/snapshot.ts'
+import { encodeSnapshot, receiveSnapshot } from '../../src/store/saving/snapshot.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { MemoryFiles } from './memory-files.ts'
 
@@ -33,12 +33,12 @@ export function loneState(store: StateMachine): StoredMemberState {
 /** The snapshot of this moment. Without `history` all events must be in memory. */
 export function chunksOf(store: StateMachine, history?: HistoryReader): AsyncIterable<Buffer> {
   const none: HistoryReader = { read: () => assert.fail('the events of this store are in memory') }
-  return sendState(store.captureImage(), history ?? none, async () => {})
+  return encodeSnapshot(store.captureImage(), history ?? none, async () => {})
 }
 
 /** The store that a snapshot makes. Its rows are thrown away. */
 export function received(chunks: AsyncIterable<Buffer>, options?: StoreOptions): Promise<StateMachine> {
-  return receiveState(chunks, { add: async () => {} }, options)
+  return receiveSnapshot(chunks, { add: async () => {} }, options)
 }
 
 /** It holds an empty store at first. */
@@ -60,8 +60,8 @@ export class SavedStore implements HistoryReader {
     const cut = store.captureCheckpoint()
     const storage = await this.storage
     assert(await storage.checkpoint({ ...cut, membership }), 'the checkpoint is not damaged')
-    await storage.write({ metadata: { hardState, logStart }, startsAnew: true }, true)
-    cut.saved()
+    await storage.write({ metadata: { hardState, logStart }, discardsEarlierEntries: true }, true)
+    cut.markSaved()
   }
 
   /** Takes in a snapshot, which counts from then on. */
@@ -69,7 +69,7 @@ export class SavedStore implements HistoryReader {
     const storage = await this.storage
     const staging = storage.stage(false)
     try {
-      const store = await receiveState(chunks, staging, options)
+      const store = await receiveSnapshot(chunks, staging, options)
       await saveState(storage, loneState(store), {}, staging)
       return store
     } catch (error) {

@@ -4,7 +4,7 @@
  * Starts them for one test, and stops them when it ends. Contains no assertions.
  */
 import { onTestFinished } from 'vitest'
-import type { MovedIndex } from '../../src/agents/transfer/store-index.ts'
+import type { RaisedIndex } from '../../src/agents/transfer/store-index.ts'
 import { type Child, NODE } from './child.ts'
 import { MUSTER } from './commands.ts'
 import { curl } from './curl.ts'
@@ -21,7 +21,7 @@ export interface TransferResult {
   readonly extras: number
   readonly refused: readonly { readonly path: string; readonly reason: string }[]
   readonly differences: readonly { readonly path: string }[]
-  readonly index: MovedIndex
+  readonly index: RaisedIndex
 }
 
 /** Starts the command. */

@@ -25,7 +25,7 @@ export function record(rig: StoreRig, path: string, more: Partial<WatchRequest> 
       log.push(`${event.action} ${event.node.key} ${event.index}`)
       return true
     },
-    closed: (reason) => log.push(`closed ${reason}`),
+    onClosed: (reason) => log.push(`closed ${reason}`),
     ...more,
   })
   return { log, answer }

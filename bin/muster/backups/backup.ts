@@ -10,14 +10,14 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { type DataDirectoryOwner, ownerOf } from '../../../src/disk/backup/data-directory-owner.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
-import { saveTo } from '../../../src/disk/backup/save.ts'
+import { saveSnapshotFile } from '../../../src/disk/backup/save.ts'
 import { hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { type ClusterIdentity, describeIdentity, isSameCluster } from '../../../src/platform/cluster-identity.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
-import { connect, snapshotErrorMessage } from './snapshot-save.ts'
+import { addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
+import { createSnapshotClient, snapshotErrorMessage } from './snapshot-save.ts'
 
 interface BackupFlags {
   readonly dataDir?: string
@@ -26,14 +26,14 @@ interface BackupFlags {
 }
 
 export function addBackup(program: Command): void {
-  addCommand(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
+  addEtcdctlCommand(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
     .option('--data-dir <DIR>', "a member's data directory; fails unless the endpoints lead to its cluster")
     .option('--wal-dir <DIR>', 'ignored')
     .option('--backup-dir <DIR>', 'the data directory to create, for a new cluster of one member')
     .option('--backup-wal-dir <DIR>', 'ignored')
     .option('--local', 'save what the member has, without asking the leader; for when the majority is lost')
     .option('--with-v3', 'ignored')
-    .addHelpText('after', examples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
+    .addHelpText('after', formatExamples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
     .action(etcdctlAction(backUp))
 }
 
@@ -41,20 +41,20 @@ async function backUp(cmd: Command): Promise<void> {
   const { dataDir = '', backupDir = '', local = false }: BackupFlags = cmd.opts()
   if (backupDir === '')
     throw backupError('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
-  const owner = dataDir === '' ? undefined : await requireOwner(dataDir)
+  const owner = dataDir === '' ? undefined : await readOwningCluster(dataDir)
   const loaded = loadConfig([`--data-dir=${backupDir}`], process.env)
   if ('exit' in loaded) throw backupError(loaded.exit.stderr?.split('\n', 1)[0] ?? '')
   const { name, initialAdvertisePeerUrls, initialClusterToken: token } = loaded.config
-  const client = await connect(cmd.optsWithGlobals())
+  const client = await createSnapshotClient(cmd.optsWithGlobals())
   // The temporary snapshot goes into the backup directory, whose disk must have space for the data anyway.
   const file = join(backupDir, '.snapshot')
   try {
     await mkdir(backupDir, { recursive: true, mode: 0o700 })
     const { signal } = new AbortController()
     const { bytes } = await client.openBackup({ signal, isLocal: local })
-    const { head } = await saveTo({ file, bytes, signal, onBytes: () => {} })
-    if (owner !== undefined && !isSameCluster(owner, head))
-      throw new RangeError(clusterMismatchMessage(dataDir, owner, head))
+    const { header } = await saveSnapshotFile({ file, bytes, signal, onBytes: () => {} })
+    if (owner !== undefined && !isSameCluster(owner, header))
+      throw new RangeError(clusterMismatchMessage(dataDir, owner, header))
     const members = [{ name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }]
     await restore({ file, dataDir: backupDir, members, name, token, indexAhead: INDEX_AHEAD })
   } catch (error) {
@@ -67,7 +67,7 @@ async function backUp(cmd: Command): Promise<void> {
 }
 
 /** Reads which cluster a data directory belongs to. The data itself is downloaded over the network. */
-async function requireOwner(dataDir: string): Promise<DataDirectoryOwner> {
+async function readOwningCluster(dataDir: string): Promise<DataDirectoryOwner> {
   const owner = await ownerOf(dataDir)
   if (owner !== undefined) return owner
   if (hasEtcdData(dataDir))
@@ -85,5 +85,5 @@ function clusterMismatchMessage(dataDir: string, owner: DataDirectoryOwner, foun
 }
 
 function backupError(reason: string): CommandFailed {
-  return new CommandFailed(STATUS.error, `Error:  ${reason}`)
+  return new CommandFailed(ETCDCTL_EXIT.error, `Error:  ${reason}`)
 }

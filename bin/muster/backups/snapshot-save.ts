@@ -3,6 +3,9 @@
  *
  * This file has the flags, the scheduler, retention and progress output, and records each snapshot in the cluster.
  * `src/disk/backup/save.ts` writes files, and `src/disk/backup/pipe.ts` writes to pipes.
+ *
+ * A "former copy" is the last snapshot from before the cluster was recreated or its index went back. It is renamed to `*.former.snap`, and
+ * is never replaced or pruned.
  */
 import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -12,18 +15,23 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { type SnapshotContents, summarize } from '../../../src/disk/backup/contents.ts'
-import { keepEarlierClusters, newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
+import {
+  newestSnapshotMs,
+  preserveEarlierClusterSnapshots,
+  prune,
+  snapshotName,
+} from '../../../src/disk/backup/folder.ts'
 import { type FormerCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { LAST_SNAPSHOT_KEY, type LastSnapshotRecord } from '../../../src/disk/backup/last-snapshot.ts'
 import { openStreamOutput, pipeSnapshot, type StreamOutput } from '../../../src/disk/backup/pipe.ts'
-import { saveTo } from '../../../src/disk/backup/save.ts'
+import { saveSnapshotFile } from '../../../src/disk/backup/save.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
-import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions, wholeNumber } from '../cli/connection.ts'
 import { EXIT, formatError, printNotice } from '../cli/exit.ts'
-import { timeMs } from '../cli/go-values.ts'
+import { parseTimeMs } from '../cli/go-values.ts'
 import { printLine } from '../cli/output.ts'
 import { formatCount } from '../cli/progress.ts'
 import { formatBytes } from './snapshot-text.ts'
@@ -37,7 +45,7 @@ const TERMINAL_INTERVAL_MS = 200
 const LOG_INTERVAL_MS = 5_000
 
 /** The error code that a member returns when it cannot confirm that its data is current. */
-const RAFT_INTERNAL = 300
+const RAFT_INTERNAL_ERROR_CODE = 300
 
 interface SaveFlags extends ConnectionFlags {
   readonly every?: number
@@ -65,7 +73,7 @@ Examples:
   muster snapshot save - | gpg --encrypt --recipient ops >backup.snap.gpg
   muster snapshot save --connection backup.json backup.snap`
 
-export function addSave(snapshot: Command): void {
+export function addSaveCommand(snapshot: Command): void {
   const command = snapshot
     .command('save')
     .description('save the complete state of a cluster to a file')
@@ -86,7 +94,7 @@ export function addSave(snapshot: Command): void {
 }
 
 function everyMs(text: string): number {
-  const ms = timeMs(text)
+  const ms = parseTimeMs(text)
   if (ms >= 1000 && ms <= TIMER_MS_MAX) return ms
   throw new InvalidArgumentError('expected 1s to 596h')
 }
@@ -104,12 +112,12 @@ async function run(target: string, flags: SaveFlags): Promise<number> {
       }
       // No signal handlers, so a signal kills the process at once. There is nothing to clean up, and a write that is blocked on a pipe
       // cannot be cancelled.
-      client = await connect(flags)
+      client = await createSnapshotClient(flags)
       await saveToStream(client, target, flags, abortController.signal)
       return EXIT.done
     }
     process.on('SIGINT', stop).on('SIGTERM', stop)
-    client = await connect(flags)
+    client = await createSnapshotClient(flags)
     const isFolder =
       flags.every !== undefined || flags.keep !== undefined || isExistingFolder(target) || target.endsWith('/')
     if (isFolder) await mkdir(target, { recursive: true, mode: 0o700 })
@@ -151,7 +159,7 @@ async function saveOnSchedule(
   flags: SaveFlags,
   signal: AbortSignal,
 ): Promise<void> {
-  let pauseMs = Math.min(everyMs, Math.max(0, (await newestMs(folder)) + everyMs - Date.now()))
+  let pauseMs = Math.min(everyMs, Math.max(0, (await newestSnapshotMs(folder)) + everyMs - Date.now()))
   while (await sleepUnlessAborted(pauseMs, signal)) {
     const startedMs = Date.now()
     try {
@@ -177,12 +185,12 @@ async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<bool
 
 async function pruneOldSnapshots(folder: string, { keep, json }: SaveFlags): Promise<void> {
   if (keep === undefined) return
-  for (const former of await keepEarlierClusters(folder)) reportFormer(former)
+  for (const former of await preserveEarlierClusterSnapshots(folder)) reportFormerCopy(former)
   const removed = await prune(folder, keep, Date.now())
   if (removed.length > 0 && json !== true) printNotice(`removed ${removed.join(', ')}`)
 }
 
-function reportFormer(former: FormerCopy): void {
+function reportFormerCopy(former: FormerCopy): void {
   printNotice(formerCopyText(former))
 }
 
@@ -193,45 +201,45 @@ async function saveToStream(
   signal: AbortSignal,
 ): Promise<void> {
   // Open the pipe before requesting the snapshot. Opening blocks until the pipe has a reader, and the member would time out.
-  const outlet = await openStreamOutput(target)
+  const streamOutput = await openStreamOutput(target)
   try {
-    await saveOnce(client, target, flags, signal, outlet)
+    await saveOnce(client, target, flags, signal, streamOutput)
   } finally {
-    await outlet.close()
+    await streamOutput.close()
   }
 }
 
-/** @param outlet If given, the snapshot is written to this stream and `file` is not created. */
+/** @param streamOutput If given, the snapshot is written to this stream and `file` is not created. */
 async function saveOnce(
   client: MusterClient,
   file: string,
   flags: SaveFlags,
   signal: AbortSignal,
-  outlet?: StreamOutput,
+  streamOutput?: StreamOutput,
 ): Promise<void> {
   const { clusterId, bytes } = await client.openBackup({ signal, isLocal: flags.local === true })
   const progress = new SaveProgress(flags.json === true)
   let contents: SnapshotContents
   try {
     const onBytes = (byteCount: number): void => progress.add(byteCount)
-    contents = await (outlet === undefined
-      ? saveTo({ file, bytes, signal, onBytes, onFormer: reportFormer })
-      : pipeSnapshot({ output: outlet, bytes, onBytes }))
+    contents = await (streamOutput === undefined
+      ? saveSnapshotFile({ file, bytes, signal, onBytes, onFormerCopyKept: reportFormerCopy })
+      : pipeSnapshot({ output: streamOutput, bytes, onBytes }))
   } finally {
     progress.end()
   }
-  const { head } = contents
+  const { header } = contents
   const summary = summarize(contents.store)
   const result =
     flags.json === true
-      ? JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })
-      : `${file}: ${formatCount(summary.keys)} keys at index ${head.index}, ${formatBytes(contents.bytes)}, digest ${summary.digest}`
+      ? JSON.stringify({ file, ...header, ...summary, bytes: contents.bytes })
+      : `${file}: ${formatCount(summary.keys)} keys at index ${header.index}, ${formatBytes(contents.bytes)}, digest ${summary.digest}`
   if (isStandardOutput(file)) process.stderr.write(`${printable(result)}\n`)
   else printLine(result)
   if (flags.local === true) return
-  const note: LastSnapshotRecord = { clusterId, takenAt: head.takenAt, index: head.index }
+  const lastSnapshot: LastSnapshotRecord = { clusterId, takenAt: header.takenAt, index: header.index }
   await client
-    .set(LAST_SNAPSHOT_KEY, JSON.stringify(note), { signal, timeoutMs: RECORD_TIMEOUT_MS })
+    .set(LAST_SNAPSHOT_KEY, JSON.stringify(lastSnapshot), { signal, timeoutMs: RECORD_TIMEOUT_MS })
     .catch((error: unknown) => {
       if (!(error instanceof Error)) throw error
       printNotice(
@@ -246,7 +254,7 @@ export function snapshotErrorMessage(error: Error): string {
   }
   if (error instanceof ApiError && error.status === 401)
     return `${error.message}. To get a login for backups: muster token add backup --role muster:backup --out backup.json`
-  if (error instanceof ApiError && error.code === RAFT_INTERNAL) {
+  if (error instanceof ApiError && error.code === RAFT_INTERNAL_ERROR_CODE) {
     return `no leader answers (${error.message}); with --local a member gives what it has, which may lack the latest changes`
   }
   return formatError(error)
@@ -257,7 +265,7 @@ class SaveProgress {
   readonly #isTerminal = process.stderr.isTTY === true
   readonly #timer: NodeJS.Timeout | undefined
   #bytes = 0
-  #isChecking = false
+  #isVerifying = false
 
   constructor(isQuiet: boolean) {
     if (!isQuiet)
@@ -266,7 +274,7 @@ class SaveProgress {
 
   add(bytes: number): void {
     this.#bytes += bytes
-    this.#isChecking = bytes === 0
+    this.#isVerifying = bytes === 0
   }
 
   end(): void {
@@ -275,12 +283,14 @@ class SaveProgress {
   }
 
   #render(): void {
-    const text = `${this.#isChecking ? 'checking' : 'saving'} ${formatBytes(this.#bytes)}`
+    const text = `${this.#isVerifying ? 'checking' : 'saving'} ${formatBytes(this.#bytes)}`
     process.stderr.write(this.#isTerminal ? `\r\x1b[K${text}` : `${text}\n`)
   }
 }
 
 /** Creates the client. With `--local` it uses only the given endpoints and does not discover other members. */
-export async function connect(flags: ConnectionFlags & { readonly local?: boolean }): Promise<MusterClient> {
-  return new MusterClient(await connectionOf(flags.local === true ? { ...flags, sync: false } : flags))
+export async function createSnapshotClient(
+  flags: ConnectionFlags & { readonly local?: boolean },
+): Promise<MusterClient> {
+  return new MusterClient(await resolveClientOptions(flags.local === true ? { ...flags, sync: false } : flags))
 }

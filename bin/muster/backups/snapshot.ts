@@ -9,8 +9,8 @@ import type { Command } from 'commander'
 import {
   childrenOf,
   nodesOf,
+  oldestCompatibleRelease,
   readContents,
-  releaseNeeded,
   type SavedNode,
   type SnapshotContents,
   summarize,
@@ -27,7 +27,7 @@ import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { printNotice, runCommand } from '../cli/exit.ts'
 import { print, printLine, printNames } from '../cli/output.ts'
 import { formatCount } from '../cli/progress.ts'
-import { addSave } from './snapshot-save.ts'
+import { addSaveCommand } from './snapshot-save.ts'
 import { formatAge, formatBytes } from './snapshot-text.ts'
 
 const HELP = `
@@ -44,7 +44,10 @@ Examples:
 
 const FILE_HELP = 'a file or a pipe; - reads standard input'
 
-/** The server options that identify the restored member and its peers. etcdctl's `snapshot restore` has them too. */
+/**
+ * The server options that identify the restored member and its peers. etcdctl's `snapshot restore` has them too. `--config-file` names the
+ * member's folder: the directory with its options and certificates that `muster init` creates.
+ */
 const MEMBER_OPTIONS = [
   ['config-file', 'FOLDER', "the member's folder from muster init, instead of the options below"],
   ['data-dir', 'DIR', 'the data directory to create; must be empty or missing'],
@@ -59,13 +62,15 @@ export function addSnapshot(program: Command): void {
     .command('snapshot')
     .description('save, inspect and restore backups of the whole cluster')
     .addHelpText('after', HELP)
-  addSave(snapshot)
+  addSaveCommand(snapshot)
   snapshot
     .command('status')
     .description('verify that a snapshot is intact, and summarize it')
     .argument('<FILE>', FILE_HELP)
     .option('--json', 'print the result as JSON')
-    .action((file: string, { json = false }: { readonly json?: boolean }) => runCommand(() => status(file, json)))
+    .action((file: string, { json = false }: { readonly json?: boolean }) =>
+      runCommand(() => printSnapshotStatus(file, json)),
+    )
   snapshot
     .command('show')
     .description('print a key or list a directory of a snapshot')
@@ -73,7 +78,7 @@ export function addSnapshot(program: Command): void {
     .argument('[PATH]', 'a key or a directory', keyPath, '/')
     .option('-r, --recursive', 'list subdirectories too')
     .option('--json', 'print each node as a line of JSON, with its value, indexes and TTL')
-    .action((file: string, path: string, flags: ShowFlags) => runCommand(() => show(file, path, flags)))
+    .action((file: string, path: string, flags: ShowFlags) => runCommand(() => showPath(file, path, flags)))
   const restoreCommand = snapshot
     .command('restore')
     .description('create the data directory for a member of a new cluster')
@@ -91,21 +96,21 @@ export function addSnapshot(program: Command): void {
     .action((file: string, flags: RestoreFlags) => runCommand(() => restoreMember(file, flags)))
 }
 
-async function status(file: string, json: boolean): Promise<void> {
+async function printSnapshotStatus(file: string, json: boolean): Promise<void> {
   const contents = await readContents(file)
-  const { head, store, fileDigest, bytes } = contents
-  const needs = releaseNeeded(contents)
+  const { header, store, fileDigest, bytes } = contents
+  const needs = oldestCompatibleRelease(contents)
   const summary = summarize(store)
   if (json) {
-    printLine(JSON.stringify({ ...head, ...summary, fileDigest, bytes, needs }))
+    printLine(JSON.stringify({ ...header, ...summary, fileDigest, bytes, needs }))
     return
   }
   const { keys, directories, withTtl, users, roles, auth, digest } = summary
   const lines = [
     ['intact', `yes, ${formatBytes(bytes)}`],
-    ['index', String(head.index)],
-    ['taken', formatTakenAt(head)],
-    ['from', `member ${head.member} of cluster ${head.clusterId}`],
+    ['index', String(header.index)],
+    ['taken', formatTakenAt(header)],
+    ['from', `member ${header.member} of cluster ${header.clusterId}`],
     [
       'keys',
       `${formatCount(keys)}; directories: ${formatCount(directories)}; with a time to live: ${formatCount(withTtl)}`,
@@ -129,19 +134,20 @@ interface ShowFlags {
   readonly json?: boolean
 }
 
-async function show(file: string, path: string, { recursive = false, json = false }: ShowFlags): Promise<void> {
-  const { store, head } = await readContents(file)
+async function showPath(file: string, path: string, { recursive = false, json = false }: ShowFlags): Promise<void> {
+  const { store, header } = await readContents(file)
   const node = store.tree.find(path)
   if (node === undefined) throw new RangeError(`${file} has nothing at ${path}`)
-  const line = (each: SavedNode): string => (json ? jsonOf(each, head) : each.dir ? `${each.key}/` : each.key)
+  const formatNode = (savedNode: SavedNode): string =>
+    json ? formatNodeJson(savedNode, header) : savedNode.dir ? `${savedNode.key}/` : savedNode.key
   if (!node.dir) {
-    print(json ? jsonOf(node, head) : (node.value ?? ''))
+    print(json ? formatNodeJson(node, header) : (node.value ?? ''))
     return
   }
-  for (const each of recursive ? nodesOf(node) : childrenOf(node)) printNames([line(each)])
+  for (const savedNode of recursive ? nodesOf(node) : childrenOf(node)) printNames([formatNode(savedNode)])
 }
 
-function jsonOf(
+function formatNodeJson(
   { key, dir, value, createdIndex, modifiedIndex, deadlineMs }: SavedNode,
   { clockMs }: SnapshotHeader,
 ): string {
@@ -176,16 +182,25 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     name: member.name,
     peerUrls: member.peerUrls.map(({ href }) => href),
   }))
-  const admin =
+  const rootToken =
     folder !== undefined && config.requireLogin && config.initialRootTokenHash !== ''
       ? await readRootToken(config)
       : undefined
   let access: RestoredAccess = { puts: [], tokens: [], notices: [] }
-  const secure = (contents: SnapshotContents): RestoredAccess['puts'] => {
-    access = planRestoredAccess(contents, admin)
+  const authPutsFor = (contents: SnapshotContents): RestoredAccess['puts'] => {
+    access = planRestoredAccess(contents, rootToken)
     return access.puts
   }
-  const restored = await restore({ file, dataDir, members, name, token, folder, secure, indexAhead: flags.indexAhead })
+  const restored = await restore({
+    file,
+    dataDir,
+    members,
+    name,
+    token,
+    configFolder: folder,
+    authChanges: authPutsFor,
+    indexAhead: flags.indexAhead,
+  })
   // Mark the member as bootstrapped. If it is later given the wrong data directory, it refuses to start empty.
   await markBootstrapped(config)
   const { tokens, notices } = access
@@ -199,13 +214,14 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     return
   }
   printLine(
-    `${dataDir}: ${formatCount(keys)} keys of ${formatTakenAt(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
+    `${dataDir}: ${formatCount(keys)} keys of ${formatTakenAt(contents.header)}, for member ${name} of the new cluster ${clusterId}`,
   )
   printLine(`The index goes on at ${storeIndex}; digest ${digest}`)
   if (tokens.length > 0) printLine('These tokens are valid again, even if you revoked them after the snapshot:')
   for (const { id, user, note = '' } of tokens) printLine(`  ${id}  ${user}  ${note}`.trimEnd())
-  const others = members.filter((member) => member.name !== name).map((member) => member.name)
-  if (others.length > 0) printLine(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
+  const otherMemberNames = members.filter((member) => member.name !== name).map((member) => member.name)
+  if (otherMemberNames.length > 0)
+    printLine(`Restore the same file for ${otherMemberNames.join(' and ')} too, then start them all.`)
 }
 
 /**
@@ -213,10 +229,10 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
  * machine needs this member.
  */
 function warnIfDefaultPeerUrl(peerUrls: Config['initialAdvertisePeerUrls'], memberId: string): void {
-  const { fallback } = OPTIONS.initialAdvertisePeerUrls
-  if (!peerUrls.every(({ href }) => href === fallback)) return
+  const { defaultValue } = OPTIONS.initialAdvertisePeerUrls
+  if (!peerUrls.every(({ href }) => href === defaultValue)) return
   printNotice(
-    `this member is listed at the default peer URL ${fallback}, where members and proxies on other machines cannot reach it. ` +
+    `this member is listed at the default peer URL ${defaultValue}, where members and proxies on other machines cannot reach it. ` +
       'If they need to, restore into an empty directory again with --initial-advertise-peer-urls http://HOST:2380, ' +
       `or start the member and run: muster member update ${memberId} http://HOST:2380`,
   )
@@ -224,9 +240,9 @@ function warnIfDefaultPeerUrl(peerUrls: Config['initialAdvertisePeerUrls'], memb
 
 /** The options that were given, as arguments for musterd. */
 function memberArguments(flags: object): readonly string[] {
-  const given = flags as Readonly<Record<string, string | undefined>>
+  const flagValues = flags as Readonly<Record<string, string | undefined>>
   return MEMBER_OPTIONS.flatMap(([flag]) => {
-    const value = given[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]
+    const value = flagValues[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]
     return value === undefined ? [] : [`--${flag}=${value}`]
   })
 }

@@ -13,8 +13,8 @@ import { parseSwitch } from '../../../src/server/config/switch.ts'
 
 /** The result of parsing a command line. */
 export type ParsedCommandLine =
-  /** `words` are the arguments for commander: global options, the command, its options, `--`, its positional arguments. */
-  | { readonly kind: 'run'; readonly words: readonly string[]; readonly overridden: readonly string[] }
+  /** `commanderArgs` is the normalized list for commander: global options, the command, its options, `--`, its positional arguments. */
+  | { readonly kind: 'run'; readonly commanderArgs: readonly string[]; readonly overriddenFlags: readonly string[] }
   | { readonly kind: 'help'; readonly command: Command }
   | { readonly kind: 'version' }
   /** No command has this name. */
@@ -31,7 +31,7 @@ export type ParsedCommandLine =
 export interface BadFlag {
   /** As typed, without dashes. */
   readonly name: string
-  readonly refused?: { readonly option: Option; readonly value: string }
+  readonly rejectedValue?: { readonly option: Option; readonly value: string }
 }
 
 /** Per-command settings for parsing positional arguments. */
@@ -71,10 +71,10 @@ class ArgumentParser {
   readonly #argv: readonly string[]
   #position = 0
   #command: Command
-  readonly #path: string[] = []
+  readonly #commandPath: string[] = []
   #options: ParsedOption[] = []
   /** Flags whose earlier value was overridden by a later one. */
-  readonly #overridden: string[] = []
+  readonly #overriddenFlags: string[] = []
   readonly #args: string[] = []
   /** The first argument that looks like a flag. */
   #unknownFlag: string | undefined
@@ -87,7 +87,7 @@ class ArgumentParser {
   parse(): ParsedCommandLine {
     for (; this.#position < this.#argv.length; this.#position += 1) {
       const word = this.#argv[this.#position] as string
-      if (word === '--' && this.#isGroup) continue
+      if (word === '--' && this.#isCommandGroup) continue
       if (word === '--') {
         const keep = this.#args.length > 0 && RULES.get(this.#command)?.keepsSeparator === true
         this.#args.push(...this.#argv.slice(this.#position + (keep ? 0 : 1)))
@@ -96,20 +96,26 @@ class ArgumentParser {
       const result = word.length > 1 && word.startsWith('-') ? this.#takeOption(word) : this.#takeArgument(word)
       if (result !== undefined) return result
     }
-    if (this.#isGroup) return { kind: 'help', command: this.#command }
+    if (this.#isCommandGroup) return { kind: 'help', command: this.#command }
     const surplus = this.#checkSurplusArguments()
     if (surplus !== undefined) return surplus
-    const own = this.#options.filter(({ owner }) => owner === this.#command)
-    const shared = this.#options.filter(({ owner }) => owner !== this.#command)
-    const format = shared.findLast(({ option }) => option.name() === 'output')?.value
+    const commandOptions = this.#options.filter(({ owner }) => owner === this.#command)
+    const globalOptions = this.#options.filter(({ owner }) => owner !== this.#command)
+    const format = globalOptions.findLast(({ option }) => option.name() === 'output')?.value
     // A command that declares its own `--output` validates the value itself.
     if (format !== undefined && !FORMATS.includes(format) && this.#findOption('output')?.owner !== this.#command)
       return this.#usageError(`Unsupported output format: ${format}. Expected one of ${FORMATS.join(', ')}`)
-    const words = [...shared.map(toArgument), ...this.#path, ...own.map(toArgument), '--', ...this.#args]
-    return { kind: 'run', words, overridden: this.#overridden }
+    const commanderArgs = [
+      ...globalOptions.map(toArgument),
+      ...this.#commandPath,
+      ...commandOptions.map(toArgument),
+      '--',
+      ...this.#args,
+    ]
+    return { kind: 'run', commanderArgs, overriddenFlags: this.#overriddenFlags }
   }
 
-  get #isGroup(): boolean {
+  get #isCommandGroup(): boolean {
     return this.#command.parent === null || this.#command.commands.length > 0
   }
 
@@ -120,12 +126,12 @@ class ArgumentParser {
     if (this.#args.length <= max) return undefined
     const name = this.#unknownFlag
     if (name !== undefined) return this.#usageError(`flag provided but not defined: -${name}`, { name })
-    const takes = max === 0 ? 'none' : `at most ${max}. Quote an argument that contains spaces`
-    return this.#usageError(`too many arguments: ${this.#path.join(' ')} takes ${takes}`)
+    const limitText = max === 0 ? 'none' : `at most ${max}. Quote an argument that contains spaces`
+    return this.#usageError(`too many arguments: ${this.#commandPath.join(' ')} takes ${limitText}`)
   }
 
   #takeArgument(word: string): ParsedCommandLine | undefined {
-    if (!this.#isGroup) {
+    if (!this.#isCommandGroup) {
       this.#args.push(word)
       return undefined
     }
@@ -133,7 +139,7 @@ class ArgumentParser {
     const found = findSubcommand(this.#command, word)
     if (found === undefined) return { kind: 'unknown', word, group: this.#command }
     this.#command = found
-    this.#path.push(found.name())
+    this.#commandPath.push(found.name())
     return undefined
   }
 
@@ -152,25 +158,27 @@ class ArgumentParser {
     if (name === undefined) return this.#usageError(`bad flag syntax: ${word}`)
     const inlineValue = equals === undefined ? undefined : word.slice(word.indexOf('=') + 1)
     if (name === 'help' || name === 'h') return this.#takeHelp(inlineValue)
-    const known = this.#findOption(name)
-    if (known === undefined) return this.#takeUnknown(word, name)
-    const { option, owner } = known
+    const declaredOption = this.#findOption(name)
+    if (declaredOption === undefined) return this.#takeUnknown(word, name)
+    const { option, owner } = declaredOption
     if (!option.required && (!option.optional || inlineValue === undefined))
-      return this.#takeSwitch(name, option, owner, inlineValue)
+      return this.#takeBooleanFlag(name, option, owner, inlineValue)
     if (inlineValue === undefined) this.#position += 1
     const value = inlineValue ?? this.#argv[this.#position]
     if (value === undefined) return this.#usageError(`flag needs an argument: -${name}`)
     try {
       const parseValue = (text: string, before?: unknown): unknown => option.parseArg?.(text, before) ?? text
       const parsedValue = parseValue(value)
-      const isOverridden = ({ option: same, value: earlier = value }: ParsedOption): boolean =>
-        same === option && earlier !== value && isDeepStrictEqual(parseValue(value, parseValue(earlier)), parsedValue)
-      if (this.#options.some(isOverridden)) this.#overridden.push(option.name())
+      const isOverridden = ({ option: earlierOption, value: earlier = value }: ParsedOption): boolean =>
+        earlierOption === option &&
+        earlier !== value &&
+        isDeepStrictEqual(parseValue(value, parseValue(earlier)), parsedValue)
+      if (this.#options.some(isOverridden)) this.#overriddenFlags.push(option.name())
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error
       return this.#usageError(`invalid value ${JSON.stringify(value)} for flag -${name}: ${error.message}`, {
         name,
-        refused: { option, value },
+        rejectedValue: { option, value },
       })
     }
     this.#options.push({ option, owner, value })
@@ -178,25 +186,25 @@ class ArgumentParser {
   }
 
   #takeHelp(inlineValue: string | undefined): ParsedCommandLine | undefined {
-    const on = inlineValue === undefined ? true : parseSwitch(inlineValue)
-    if (on === undefined)
+    const isEnabled = inlineValue === undefined ? true : parseSwitch(inlineValue)
+    if (isEnabled === undefined)
       return this.#usageError(`invalid boolean value ${JSON.stringify(inlineValue)} for -help: parse error`)
-    return on ? { kind: 'help', command: this.#command } : undefined
+    return isEnabled ? { kind: 'help', command: this.#command } : undefined
   }
 
-  #takeSwitch(
+  #takeBooleanFlag(
     name: string,
     option: Option,
     owner: Command,
     inlineValue: string | undefined,
   ): ParsedCommandLine | undefined {
-    const on = inlineValue === undefined ? true : parseSwitch(inlineValue)
-    if (on === undefined)
+    const isEnabled = inlineValue === undefined ? true : parseSwitch(inlineValue)
+    if (isEnabled === undefined)
       return this.#usageError(`invalid boolean value ${JSON.stringify(inlineValue)} for -${name}: parse error`)
-    if (on && option.name() === 'version') return { kind: 'version' }
+    if (isEnabled && option.name() === 'version') return { kind: 'version' }
     // The last occurrence wins.
     this.#options = this.#options.filter((before) => before.option !== option)
-    if (on) this.#options.push({ option, owner, value: undefined })
+    if (isEnabled) this.#options.push({ option, owner, value: undefined })
     return undefined
   }
 

@@ -1,4 +1,4 @@
-/** `--cache-dir`, for the agents that read the store. */
+/** The `--cache-dir` option, with which long-running commands keep the last good state of the store on disk. */
 
 import { Option } from 'commander'
 import type { AgentLog } from '../../../src/agents/log.ts'
@@ -28,7 +28,7 @@ export function allowCachedOption(): Option {
 }
 
 /** Creates the `StateCache` for the flags. Returns undefined without `--cache-dir`. */
-export function cacheOf(
+export function createStateCache(
   { cacheDir, onetime, allowCached }: CacheFlags,
   kind: string,
   identity: unknown,

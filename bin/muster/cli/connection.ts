@@ -3,7 +3,7 @@
  *
  * This file defines their names, environment variables and defaults, and reads the files that they name. It accepts the names of both
  * etcdctl v2 and v3, so that existing scripts and environments keep working. Endpoints are resolved in `endpoints.ts`, and the password
- * prompt is in `password.ts`.
+ * prompt is in `password.ts`. A connection file (`--connection`) is a JSON file with endpoints, a CA and a token.
  *
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` configure the server and are not read here.
  */
@@ -16,7 +16,7 @@ import { type ClientTls, readPassword, readToken } from '../../../src/client/tra
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { readBytes, TextError } from '../../../src/platform/text-file.ts'
 import {
-  connectionFor,
+  connectionFileFor,
   type EndpointFlags,
   firstEnv,
   isRereadable,
@@ -25,7 +25,7 @@ import {
   resolveEndpoints,
 } from './endpoints.ts'
 import { printNotice } from './exit.ts'
-import { durationMs, withUnit } from './go-values.ts'
+import { allowTimeUnit, parseGoDurationMs } from './go-values.ts'
 import { setHintContext } from './hints.ts'
 import type { StaleFlags } from './stale.ts'
 
@@ -88,9 +88,11 @@ export function addGlobalOptions(program: Command): Command {
     new Option('--cert, --cert-file <FILE>', 'client certificate (PEM)'),
     new Option('--key, --key-file <FILE>', 'private key of the client certificate (PEM)'),
     new Option('-o, --output <FORMAT>', 'simple, extended or json (default: simple)'),
-    new Option('--timeout <DURATION>', 'timeout of one request, such as 500ms (default: 2s)').argParser(durationMs),
+    new Option('--timeout <DURATION>', 'timeout of one request, such as 500ms (default: 2s)').argParser(
+      parseGoDurationMs,
+    ),
     new Option('--total-timeout <DURATION>', 'timeout of the command, except for watches (default: 5s)').argParser(
-      durationMs,
+      parseGoDurationMs,
     ),
     new Option('--allow-stale', 'exit with 0 even if no member can confirm that its data is current'),
     new Option('--no-sync', 'use only the given endpoints, not those that members advertise'),
@@ -107,15 +109,15 @@ export function addGlobalOptions(program: Command): Command {
  * @param promptStream Where the password prompt is written.
  * @throws RangeError when a file cannot be read or the SRV lookup fails.
  */
-export async function connectionOf(
+export async function resolveClientOptions(
   flags: ConnectionFlags,
   promptStream: NodeJS.WriteStream = process.stderr,
 ): Promise<ClientOptions> {
   const { endpoints, servername, findEndpoints } = await resolveEndpoints(flags)
-  const auth = tokenOf(flags, endpoints) ?? (await loginOf(flags, promptStream))
+  const auth = resolveTokenAuth(flags, endpoints) ?? (await resolvePasswordAuth(flags, promptStream))
   setHintContext({ hasLogin: auth !== undefined })
   const tls = {
-    ...tlsOf(flags),
+    ...loadClientTls(flags),
     ...(servername === undefined ? {} : { servername }),
   }
   return {
@@ -135,14 +137,14 @@ function clampTimerMs(ms: number): number {
 }
 
 /** Returns the CA of the connection file, unless a flag or variable overrides it. */
-export function connectionCa(flags: ConnectionFlags): ClientTls | undefined {
-  const { ca, file } = connectionFor(flags, flags.caFile, musterEnv('CACERT')) ?? {}
+export function connectionFileCa(flags: ConnectionFlags): ClientTls | undefined {
+  const { ca, file } = connectionFileFor(flags, flags.caFile, musterEnv('CACERT')) ?? {}
   return ca === undefined ? undefined : { ca, ...(file === undefined ? {} : { connectionFile: file }) }
 }
 
 /** Returns the client certificate and the trusted CA. @throws RangeError when a file cannot be read. */
-export function tlsOf(flags: ConnectionFlags): ClientTls {
-  const ca = connectionCa(flags)
+export function loadClientTls(flags: ConnectionFlags): ClientTls {
+  const ca = connectionFileCa(flags)
   return { ...readTls({ ...tlsFilesOf(flags), ...(ca && { caFile: undefined }) }), ...ca }
 }
 
@@ -159,8 +161,9 @@ export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
  * Builds client options for the source cluster of an import. Environment variables do not apply to it. @throws RangeError when a file
  * cannot be read.
  */
-export async function sourceConnectionOf(flags: SourceClusterFlags, endpoints: string): Promise<ClientOptions> {
-  const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
+export async function resolveSourceClientOptions(flags: SourceClusterFlags, endpoints: string): Promise<ClientOptions> {
+  const auth =
+    flags.fromUsername === undefined ? undefined : await promptIfNoPassword(flags.fromUsername, process.stderr)
   const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
   return {
     endpoints: parseEndpoints(endpoints),
@@ -205,7 +208,7 @@ export function notEmpty(text: string): string {
 
 /** Returns a commander parser that converts a duration such as `30` or `2m` to whole seconds. */
 export function wholeSeconds(min: number, max: number): (text: string) => number {
-  return withUnit(wholeNumber(min, max))
+  return allowTimeUnit(wholeNumber(min, max))
 }
 
 /** A commander parser for an absolute key path without empty, `.` or `..` segments. */
@@ -216,7 +219,7 @@ export function keyPath(text: string): string {
 }
 
 /** Returns token credentials, or undefined if there is no token or a username takes precedence. */
-function tokenOf(flags: ConnectionFlags, endpoints: readonly string[]): ClientOptions['auth'] {
+function resolveTokenAuth(flags: ConnectionFlags, endpoints: readonly string[]): ClientOptions['auth'] {
   const authFromFile = (tokenFile: string) =>
     isRereadable(tokenFile) ? { tokenFile } : { token: readToken(tokenFile) }
   const hasUser = Boolean(flags.username || flags.user || flags.passwordFile)
@@ -224,7 +227,7 @@ function tokenOf(flags: ConnectionFlags, endpoints: readonly string[]): ClientOp
   if (hasUser) return undefined
   if (flags.tokenFile) return authFromFile(flags.tokenFile)
   const [tokenFile, token] = [musterEnv('TOKEN_FILE'), musterEnv('TOKEN')]
-  const connection = connectionFor(flags, false, tokenFile ?? token ?? musterEnv('USERNAME'))
+  const connection = connectionFileFor(flags, false, tokenFile ?? token ?? musterEnv('USERNAME'))
   if (connection?.token === undefined)
     return tokenFile === undefined ? (token === undefined ? undefined : { token }) : authFromFile(tokenFile)
   const isSecure = (url: string): boolean => /^https:/i.test(url)
@@ -237,24 +240,27 @@ function tokenOf(flags: ConnectionFlags, endpoints: readonly string[]): ClientOp
 }
 
 /** Returns username and password credentials, or undefined if no user is given. */
-async function loginOf(flags: ConnectionFlags, promptStream: NodeJS.WriteStream): Promise<ClientOptions['auth']> {
-  const given = flags.username || flags.user || (musterEnv('USERNAME') ?? firstEnv('ETCDCTL_USERNAME'))
-  const passwordFile = flags.passwordFile || (given?.includes(':') ? undefined : musterEnv('PASSWORD_FILE'))
+async function resolvePasswordAuth(
+  flags: ConnectionFlags,
+  promptStream: NodeJS.WriteStream,
+): Promise<ClientOptions['auth']> {
+  const userSpec = flags.username || flags.user || (musterEnv('USERNAME') ?? firstEnv('ETCDCTL_USERNAME'))
+  const passwordFile = flags.passwordFile || (userSpec?.includes(':') ? undefined : musterEnv('PASSWORD_FILE'))
   if (passwordFile !== undefined) {
-    const username = given ?? firstEnv('ETCDCTL_USER')
+    const username = userSpec ?? firstEnv('ETCDCTL_USER')
     if (username === undefined || username.includes(':'))
       throw new RangeError('--password-file needs --username with a name and no password')
     return isRereadable(passwordFile) ? { username, passwordFile } : { username, password: readPassword(passwordFile) }
   }
-  if (given !== undefined) return withPassword(given, promptStream)
+  if (userSpec !== undefined) return promptIfNoPassword(userSpec, promptStream)
   // etcdctl v3 takes the password from a separate variable.
   const user = firstEnv('ETCDCTL_USER')
   const password = firstEnv('ETCDCTL_PASSWORD')
   if (user === undefined) return undefined
-  return password === undefined || user.includes(':') ? withPassword(user, promptStream) : `${user}:${password}`
+  return password === undefined || user.includes(':') ? promptIfNoPassword(user, promptStream) : `${user}:${password}`
 }
 
-async function withPassword(user: string, promptStream: NodeJS.WriteStream): Promise<string> {
+async function promptIfNoPassword(user: string, promptStream: NodeJS.WriteStream): Promise<string> {
   if (user.includes(':')) return user
   const { promptPassword } = await import('./password.ts')
   return `${user}:${await promptPassword('Password: ', promptStream)}`
@@ -293,8 +299,11 @@ function readPem(name: 'ca' | 'cert' | 'key', file: string | undefined): TlsText
   } catch (error) {
     if (error instanceof TextError) throw new RangeError(`${file} ${error.message}`)
     const code = error instanceof Error && 'code' in error ? error.code : undefined
-    const known: Readonly<Record<string, string>> = { ENOENT: 'no such file or directory', EACCES: 'permission denied' }
-    throw new RangeError(`open ${file}: ${known[String(code)] ?? code}`)
+    const errorTexts: Readonly<Record<string, string>> = {
+      ENOENT: 'no such file or directory',
+      EACCES: 'permission denied',
+    }
+    throw new RangeError(`open ${file}: ${errorTexts[String(code)] ?? code}`)
   }
   if (text.includes('-----BEGIN ')) return { [name]: text }
   throw new RangeError(`${file} is not in PEM form, which begins with "-----BEGIN"; openssl converts other forms`)

@@ -8,7 +8,7 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { printable } from '../../../src/platform/printable.ts'
 import { parseCommandLine } from './arguments.ts'
-import { hint } from './hints.ts'
+import { printHint } from './hints.ts'
 
 /** Exit statuses of usage errors. */
 const USAGE_ERROR = 2
@@ -62,9 +62,10 @@ export async function dispatch(
   switch (parsed.kind) {
     case 'run':
       // This is not an error, because scripts override a flag of their wrapper this way.
-      for (const name of parsed.overridden) hint(`--${name} was given more than once: only its last value counts`)
+      for (const name of parsed.overriddenFlags)
+        printHint(`--${name} was given more than once: only its last value counts`)
       addHelpPointers(program)
-      await program.parseAsync([...parsed.words], { from: 'user' })
+      await program.parseAsync([...parsed.commanderArgs], { from: 'user' })
       return
     case 'help':
       await printHelp(parsed.command)
@@ -76,12 +77,13 @@ export async function dispatch(
     }
     case 'unknown':
       process.stderr.write(`No help topic for '${printable(parsed.word)}'\n`)
-      hint((await import('./usage-hints.ts')).hintForCommand(parsed.group, parsed.word))
+      printHint((await import('./usage-hints.ts')).hintForCommand(parsed.group, parsed.word))
       process.exitCode = NO_SUCH_COMMAND
       return
     case 'usageError':
       await reportUsageError(program, parsed.command, printable(parsed.problem))
-      if (parsed.flag !== undefined) hint((await import('./usage-hints.ts')).hintForFlag(parsed.command, parsed.flag))
+      if (parsed.flag !== undefined)
+        printHint((await import('./usage-hints.ts')).hintForFlag(parsed.command, parsed.flag))
   }
 }
 

@@ -8,11 +8,11 @@
 import { existsSync, statSync } from 'node:fs'
 import process from 'node:process'
 import { redactLogin } from '../../../src/client/failover/endpoints.ts'
-import { type ConnectionFile, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { type ConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { printNotice } from './exit.ts'
-import { hint, setHintContext } from './hints.ts'
+import { printHint, setHintContext } from './hints.ts'
 
 /** etcd's current client port and its legacy one. */
 const ENDPOINTS_DEFAULT = 'http://127.0.0.1:2379,http://127.0.0.1:4001'
@@ -55,14 +55,14 @@ export function hasEndpointVariables(): boolean {
   )
 }
 
-/** A connection file, as it was when it was first read. */
-export interface NamedConnection extends ConnectionFile {
+/** The contents of a connection file (JSON with endpoints, a CA and a token), as they were when the file was first read. */
+export interface LoadedConnectionFile extends ConnectionFile {
   /** Undefined if the file cannot be read again, as with a pipe. */
   readonly file: string | undefined
 }
 
 /** Caches the connection file, because a pipe can be read only once. */
-let lastRead: { readonly name: string; readonly connection: NamedConnection } | undefined
+let cachedConnectionFile: { readonly name: string; readonly connection: LoadedConnectionFile } | undefined
 
 /**
  * Returns the connection file if it is the source of a given setting. The precedence is: the setting's flag, `--connection`, the setting's
@@ -72,12 +72,19 @@ let lastRead: { readonly name: string; readonly connection: NamedConnection } | 
  * @param envValue Truthy if a `MUSTER_` variable gives the setting.
  * @throws RangeError
  */
-export function connectionFor(flags: EndpointFlags, flag: unknown, envValue: unknown): NamedConnection | undefined {
+export function connectionFileFor(
+  flags: EndpointFlags,
+  flag: unknown,
+  envValue: unknown,
+): LoadedConnectionFile | undefined {
   const name = flags.connection ?? (envValue ? undefined : musterEnv('CONNECTION'))
   if (flag || !name) return undefined
-  if (lastRead?.name !== name)
-    lastRead = { name, connection: { ...readConnection(name), file: isRereadable(name) ? name : undefined } }
-  return lastRead.connection
+  if (cachedConnectionFile?.name !== name)
+    cachedConnectionFile = {
+      name,
+      connection: { ...readConnectionFile(name), file: isRereadable(name) ? name : undefined },
+    }
+  return cachedConnectionFile.connection
 }
 
 /** Whether a file can be read more than once. A pipe, as from `<(command)`, cannot. */
@@ -87,17 +94,17 @@ export function isRereadable(file: string | undefined): boolean {
 
 /** Resolves the endpoints from the connection file, DNS, flags or variables. @throws RangeError when the SRV lookup fails. */
 export async function resolveEndpoints(flags: EndpointFlags): Promise<ResolvedEndpoints> {
-  const named = connectionFor(flags, hasEndpointFlags({ ...flags, connection: '' }), musterEnv('ENDPOINTS'))
+  const named = connectionFileFor(flags, hasEndpointFlags({ ...flags, connection: '' }), musterEnv('ENDPOINTS'))
   if (named !== undefined) {
     const { endpoints, file } = named
-    const findEndpoints = file === undefined ? undefined : async () => readConnection(file).endpoints
+    const findEndpoints = file === undefined ? undefined : async () => readConnectionFile(file).endpoints
     return { endpoints, findEndpoints, servername: undefined }
   }
   const domain = flags.discoverySrv || firstEnv('ETCDCTL_DISCOVERY_SRV')
   const insecure = flags.insecureDiscovery === true || firstEnv('ETCDCTL_INSECURE_DISCOVERY') !== undefined
   const found = domain === undefined ? [] : await discoverBySrv(domain, insecure)
   const endpoints = found.length > 0 ? found : parseEndpoints(configuredEndpoints(flags))
-  setHintContext({ usesDefaults: !hasEndpointFlags(flags) && !hasEndpointVariables() })
+  setHintContext({ usesDefaultEndpoints: !hasEndpointFlags(flags) && !hasEndpointVariables() })
   const findEndpoints = domain === undefined ? flags.findEndpoints : () => discoverBySrv(domain, insecure, false)
   return { endpoints, findEndpoints, servername: insecure ? undefined : domain }
 }
@@ -120,7 +127,7 @@ function normalizeEndpoint(endpoint: string): string {
   const [, scheme = '', login, address = ''] = /^"?(?:(https?:\/\/)|\/\/)?([^/?#]*@)?(.*?)"?$/is.exec(endpoint) ?? []
   // The password contains a slash or a question mark. Cutting there would turn the username into the host.
   if (/^[^/?#]*[/?#].*@/s.test(address)) return endpoint
-  if (login !== undefined) hint('a login in an endpoint is ignored: use --username')
+  if (login !== undefined) printHint('a login in an endpoint is ignored: use --username')
   return scheme + address.replace(/\/*([?#].*)?$/s, '').replace(/^(?=:\d+$)/, '127.0.0.1')
 }
 
@@ -136,18 +143,18 @@ export function splitList(text: string): readonly string[] {
  * credentials or writes to be sent unencrypted. Each skipped URL is reported once on standard error.
  */
 export class AdvertisedUrlFilter {
-  readonly #isSecure: boolean
-  readonly #warned = new Set<string>()
+  readonly #requiresHttps: boolean
+  readonly #warnedUrls = new Set<string>()
 
   /** @param given The endpoints that the user specified. */
   constructor(given: readonly string[]) {
-    this.#isSecure = given.every((url) => url.startsWith('https:'))
+    this.#requiresHttps = given.every((url) => url.startsWith('https:'))
   }
 
   allows(url: string): boolean {
-    if (!this.#isSecure || !url.startsWith('http:')) return true
-    if (!this.#warned.has(url)) {
-      this.#warned.add(url)
+    if (!this.#requiresHttps || !url.startsWith('http:')) return true
+    if (!this.#warnedUrls.has(url)) {
+      this.#warnedUrls.add(url)
       printNotice(`not asking ${url}, which a member publishes: the endpoints given are https`)
     }
     return false

@@ -4,8 +4,8 @@
 import process from 'node:process'
 import type { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { writeError } from '../../../src/platform/standard-error.ts'
-import { hint, hintForError } from './hints.ts'
+import { writeStderr } from '../../../src/platform/standard-error.ts'
+import { hintForError, printHint } from './hints.ts'
 import type { ProgressDisplay } from './progress.ts'
 
 /** Exit status of `muster import` and `muster export`. */
@@ -18,8 +18,9 @@ Exit status: 0 done and verified; 1 failed (a server is unreachable, a file is d
 class InterruptedError extends Error {}
 
 /**
- * Installs the signal handlers of a transfer. The first SIGINT or SIGTERM makes an import that is following changes finish gracefully. A
- * second signal, or one in another phase, aborts at once. SIGUSR1, or Enter on a terminal, requests the cut-over.
+ * Installs the signal handlers of an import or export. The first SIGINT or SIGTERM makes an import that is following changes finish
+ * gracefully. A second signal, or one in another phase, aborts at once. SIGUSR1, or Enter on a terminal, requests the cut-over: the import
+ * ends once the source has been idle for a while.
  */
 export function handleTransferSignals(
   display: ProgressDisplay,
@@ -49,8 +50,8 @@ export function handleTransferSignals(
 
 /** Prints a message on standard error. If it describes a common failure, a hint follows. */
 export function printNotice(message: string): void {
-  writeError(`muster: ${printable(message)}\n`)
-  hint(hintForError(message))
+  writeStderr(`muster: ${printable(message)}\n`)
+  printHint(hintForError(message))
 }
 
 /** Formats an error for the user. Appends its code, if it has one, because codes are stable across releases. */
@@ -73,7 +74,7 @@ export function reportTransferFailure(
   if (!(error instanceof Error)) throw error
   const code = 'code' in error ? error.code : undefined
   display.printMessage(`muster: ${formatError(error)}`)
-  hint(hintForError(error.message))
+  printHint(hintForError(error.message))
   // Print the stack trace of an unexpected error.
   if (code === undefined && !(error instanceof RangeError))
     for (const line of (error.stack ?? '').split('\n')) display.printMessage(line)

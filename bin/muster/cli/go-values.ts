@@ -5,33 +5,35 @@
 import { InvalidArgumentError } from 'commander'
 import { parseDurationMs } from '../../../src/platform/duration.ts'
 
-/** One day. A timer with a delay of more than about 24 days would fire at once. */
-const SPAN_MS_MAX = 86_400_000
+/** The limit for durations. A timer with a delay of more than about 24 days would fire at once. */
+const ONE_DAY_MS = 86_400_000
 
 /** Parses a duration such as `300ms`, `1.5h`, `2h45m` or `0` to milliseconds. @throws InvalidArgumentError if it is invalid or negative. */
-export function durationMs(text: string): number {
+export function parseGoDurationMs(text: string): number {
   const ms = parseDurationMs(text.replace(/^[-+]/, ''))
   if (ms === undefined) throw new InvalidArgumentError('parse error')
   if (text.startsWith('-') && ms > 0) throw new InvalidArgumentError('a duration is not negative')
   return ms
 }
 
-/** Like `durationMs`, for muster's own options: a number without a unit means seconds. @throws InvalidArgumentError if it is invalid. */
-export function timeMs(text: string): number {
-  return parseDurationMs(text, 's') ?? durationMs(text)
+/**
+ * Like `parseGoDurationMs`, for muster's own options: a number without a unit means seconds. @throws InvalidArgumentError if it is invalid.
+ */
+export function parseTimeMs(text: string): number {
+  return parseDurationMs(text, 's') ?? parseGoDurationMs(text)
 }
 
-/** Like `timeMs`, but limited to one day. @throws InvalidArgumentError if it is invalid or too long. */
-export function spanMs(text: string): number {
-  const ms = timeMs(text)
-  if (ms <= SPAN_MS_MAX) return ms
+/** Like `parseTimeMs`, but limited to one day. @throws InvalidArgumentError if it is invalid or too long. */
+export function parseTimeUpToDayMs(text: string): number {
+  const ms = parseTimeMs(text)
+  if (ms <= ONE_DAY_MS) return ms
   throw new InvalidArgumentError('expected 0s to 24h')
 }
 
 /**
  * Parses an integer: decimal, `0x…`, `0o…` or `0…`, `0b…`, with optional `_` between digits. @throws InvalidArgumentError if it is invalid.
  */
-export function integer(text: string): number {
+export function parseGoInteger(text: string): number {
   const match = /^([-+]?)(0[xX]_?[\da-fA-F_]+|0[bB]_?[01_]+|0[oO]_?[0-7_]+|0[0-7_]*|[1-9][\d_]*)$/.exec(text)
   if (match === null || /__|_$/.test(text)) throw new InvalidArgumentError('parse error')
   const digits = (match[2] as string).replaceAll('_', '')
@@ -41,7 +43,7 @@ export function integer(text: string): number {
 }
 
 /** Extends a parser of whole seconds to accept a unit. A bare number is passed on unchanged, so `010` keeps its Go meaning. */
-export function withUnit(parse: (text: string) => number): (text: string) => number {
+export function allowTimeUnit(parse: (text: string) => number): (text: string) => number {
   return (text) => {
     const ms = parseDurationMs(text)
     return parse(ms === undefined ? text : String(ms / 1000))
@@ -49,6 +51,6 @@ export function withUnit(parse: (text: string) => number): (text: string) => num
 }
 
 /** Collects the values of a flag that may be repeated. */
-export function collect(text: string, before: readonly string[] = []): readonly string[] {
+export function collectRepeated(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, text]
 }

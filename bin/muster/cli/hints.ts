@@ -8,17 +8,17 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { setTlsOptionNames } from '../../../src/client/transport/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { writeError } from '../../../src/platform/standard-error.ts'
+import { writeStderr } from '../../../src/platform/standard-error.ts'
 
 /** How the user configured the connection. The right hint depends on it. */
 interface ConnectionContext {
   readonly hasLogin: boolean
   /** No flag or variable names an endpoint. */
-  readonly usesDefaults: boolean
+  readonly usesDefaultEndpoints: boolean
   /** The command also connects to a source cluster, which has its own `--from-` flags. */
-  readonly hasSource: boolean
+  readonly hasSourceCluster: boolean
   /** The reason that a member gave for denying the last request. etcdctl's message format has no place for it. */
-  readonly denial?: string | undefined
+  readonly denialReason?: string | undefined
 }
 
 /** Size limit of the two sets below. Beyond it, a hint may be repeated or unnecessary. */
@@ -33,7 +33,7 @@ subscribe('undici:request:headers', (message) => {
   if (respondedOrigins.size < SET_SIZE_MAX) respondedOrigins.add(String(request.origin))
 })
 
-let context: ConnectionContext = { hasLogin: false, usesDefaults: false, hasSource: false }
+let context: ConnectionContext = { hasLogin: false, usesDefaultEndpoints: false, hasSourceCluster: false }
 
 /** Records how this process connects, and makes the client's TLS errors name our flags instead of its options. */
 export function setHintContext(update: Partial<ConnectionContext>): void {
@@ -47,26 +47,26 @@ export function hintLine(advice: string): string {
 }
 
 /** Prints a hint, unless there is none or it was printed before. */
-export function hint(advice: string | undefined): void {
+export function printHint(advice: string | undefined): void {
   if (advice === undefined || printedHints.has(advice)) return
   if (printedHints.size < SET_SIZE_MAX) printedHints.add(advice)
-  writeError(`${hintLine(advice)}\n`)
+  writeStderr(`${hintLine(advice)}\n`)
 }
 
 /** Returns the hint for an error message, if it describes a common failure. */
 export function hintForError(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
-    if (context.denial !== undefined) return context.denial
+    if (context.denialReason !== undefined) return context.denialReason
     if (/: the user \S+ needs /.test(message)) return 'muster whoami shows your permissions; root can grant more'
     // The member's message already explains why the login failed.
     if (/: the (token |user or the password )/.test(message)) return undefined
-    return context.hasLogin && !context.hasSource
+    return context.hasLogin && !context.hasSourceCluster
       ? 'check the password or token. If it is valid, muster whoami shows what its user may do'
-      : `authentication is enabled: log in with ${flagNames('username')}${context.hasSource ? '' : ', --connection or --token-file'}`
+      : `authentication is enabled: log in with ${flagNames('username')}${context.hasSourceCluster ? '' : ', --connection or --token-file'}`
   }
   const [, closedOrigin] = /(http:\/\/\S+): (?:other side closed|socket hang up|read ECONNRESET)/.exec(message) ?? []
   if (closedOrigin !== undefined && !respondedOrigins.has(closedOrigin)) return httpsHint(closedOrigin)
-  if (context.usesDefaults && respondedOrigins.size === 0 && /ECONNREFUSED|connection refused/.test(message)) {
+  if (context.usesDefaultEndpoints && respondedOrigins.size === 0 && /ECONNREFUSED|connection refused/.test(message)) {
     return 'no endpoint was given, so this machine was tried: start musterd here, or name the cluster with --endpoints'
   }
   if (/response is invalid json|404 page not found/.test(message)) {
@@ -83,5 +83,5 @@ export function httpsHint(endpoint: string): string {
 
 function flagNames(...names: readonly string[]): string {
   const flags = (prefix: string): string => names.map((name) => `--${prefix}${name}`).join(' and ')
-  return context.hasSource ? `${flags('')} (${flags('from-')} for the source)` : flags('')
+  return context.hasSourceCluster ? `${flags('')} (${flags('from-')} for the source)` : flags('')
 }

@@ -5,8 +5,8 @@
  * break a JSON log.
  */
 import process from 'node:process'
-import { createLog, endWithoutLog, fatalLine, type ProcessLog } from '../../../src/platform/log.ts'
-import { queueErrors } from '../../../src/platform/standard-error.ts'
+import { createLog, exitDespiteBlockedLog, fatalLine, type ProcessLog } from '../../../src/platform/log.ts'
+import { setStderrQueue } from '../../../src/platform/standard-error.ts'
 import { formatError, printNotice } from './exit.ts'
 import { hintForError } from './hints.ts'
 
@@ -26,7 +26,7 @@ export async function withLog(flags: LogFlags, run: (log: CommandLog) => Promise
     descriptor: 2,
     colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
   })
-  queueErrors(write)
+  setStderrQueue(write)
   try {
     return await run(log.child({}, { serializers: { reason: appendHint, error: appendHint } }))
   } catch (error) {
@@ -35,8 +35,8 @@ export async function withLog(flags: LogFlags, run: (log: CommandLog) => Promise
     else printNotice(formatError(error))
     return 1
   } finally {
-    if (await flush()) queueErrors(undefined)
-    else endWithoutLog()
+    if (await flush()) setStderrQueue(undefined)
+    else exitDespiteBlockedLog()
   }
 }
 

@@ -29,17 +29,17 @@ export const COMMAND_GROUPS: readonly (readonly [string, readonly string[]])[] =
 
 /** Returns the help text. `program` must have all commands loaded. */
 export function formatOverview(program: Command): string {
-  const described = new Map(program.commands.map((command) => [command.name(), command.description()]))
-  const first = STARTER_COMMANDS.map((name): HelpRow => [name, described.get(name) ?? ''])
-  const all = COMMAND_GROUPS.map(([title, names]): HelpRow => [title, names.join(', ')])
+  const descriptionByName = new Map(program.commands.map((command) => [command.name(), command.description()]))
+  const starterRows = STARTER_COMMANDS.map((name): HelpRow => [name, descriptionByName.get(name) ?? ''])
+  const groupRows = COMMAND_GROUPS.map(([title, names]): HelpRow => [title, names.join(', ')])
   const options = program.createHelp().visibleOptions(program)
-  const shared = options.map(({ flags, description }): HelpRow => [flags, description])
+  const globalOptionRows = options.map(({ flags, description }): HelpRow => [flags, description])
   const parts = [
     `Usage: muster ${program.usage()}`,
     program.description(),
-    section('Start with these', first),
-    section('All commands', all),
-    section('Options of every command', shared),
+    section('Start with these', starterRows),
+    section('All commands', groupRows),
+    section('Options of every command', globalOptionRows),
     'Run "muster COMMAND --help" for what a command does, with options and examples. docs/commands.md has them all.',
   ]
   return `${parts.join('\n\n')}\n`

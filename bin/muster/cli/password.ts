@@ -18,7 +18,7 @@ const LINE_END = 0x0a
 const EXIT_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Lines that were pasted together with an earlier line, kept for the next prompt. */
-const pasted: string[] = []
+const pastedLines: string[] = []
 
 /**
  * Returns the trimmed password, or an empty string at the end of input. Later input stays unread. Ctrl-C or a signal exits the process with
@@ -74,15 +74,15 @@ async function readPipedLine(): Promise<Buffer> {
 
 /** @param interrupt Called on Ctrl-C, because a terminal in raw mode sends no SIGINT. */
 async function readTerminalLine(interrupt: () => void): Promise<string> {
-  if (pasted.length === 0) {
+  if (pastedLines.length === 0) {
     // Without an output stream, nothing is echoed.
     using lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
     await new Promise((done) =>
       lines
-        .on('line', (line) => done(pasted.push(line)))
+        .on('line', (line) => done(pastedLines.push(line)))
         .on('close', done)
         .on('SIGINT', interrupt),
     )
   }
-  return pasted.shift() ?? ''
+  return pastedLines.shift() ?? ''
 }

@@ -1,5 +1,5 @@
 /**
- * Shows the progress of a transfer: one line updated in place on a terminal, periodic lines elsewhere, or JSON.
+ * Shows the progress of an import or export: one line updated in place on a terminal, periodic lines elsewhere, or JSON.
  *
  * Progress goes to standard error and the result to standard output. With `--json`, everything goes to standard output.
  */
@@ -33,21 +33,21 @@ const LABELS: Readonly<Record<TransferPhase, string>> = {
 export class ProgressDisplay implements ProgressReporter {
   readonly #json: boolean
   readonly #counts: TransferCounts
-  readonly #terminal: boolean
+  readonly #isTerminal: boolean
   readonly #timer: NodeJS.Timeout
-  readonly #notedMs = new Map<string, number>()
+  readonly #lastPrintedMsByNote = new Map<string, number>()
   #phase: TransferPhase = 'looking'
   #total: number | undefined
   #lineShown = false
-  #rateAtMs = performance.now()
-  #rateFrom = 0
+  #rateSampleMs = performance.now()
+  #rateSampleCount = 0
   #rate = 0
 
   constructor(counts: TransferCounts, json: boolean) {
     this.#counts = counts
     this.#json = json
-    this.#terminal = !json && process.stderr.isTTY === true
-    this.#timer = setInterval(() => this.#render(), this.#terminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS)
+    this.#isTerminal = !json && process.stderr.isTTY === true
+    this.#timer = setInterval(() => this.#render(), this.#isTerminal ? TERMINAL_INTERVAL_MS : LOG_INTERVAL_MS)
   }
 
   /** Sets the total number of nodes, once it is known. */
@@ -62,31 +62,31 @@ export class ProgressDisplay implements ProgressReporter {
   phase(phase: TransferPhase): void {
     if (phase === this.#phase && phase !== 'looking') return
     this.#phase = phase
-    if (this.#json) this.#emit({ event: 'phase', phase })
-    else if (this.#terminal) this.#render()
+    if (this.#json) this.#printJson({ event: 'phase', phase })
+    else if (this.#isTerminal) this.#render()
     else this.#printLine(`${LABELS[phase]}${this.#total === undefined ? '' : ` ${formatCount(this.#total)} nodes`}`)
   }
 
   note(code: NoteCode, text: string): void {
     const key = `${code} ${text}`
     const nowMs = performance.now()
-    if (nowMs - (this.#notedMs.get(key) ?? Number.NEGATIVE_INFINITY) < NOTE_REPEAT_MS) return
-    if (this.#notedMs.size > 1_000) this.#notedMs.clear()
-    this.#notedMs.set(key, nowMs)
-    if (this.#json) this.#emit({ event: 'note', code, text })
+    if (nowMs - (this.#lastPrintedMsByNote.get(key) ?? Number.NEGATIVE_INFINITY) < NOTE_REPEAT_MS) return
+    if (this.#lastPrintedMsByNote.size > 1_000) this.#lastPrintedMsByNote.clear()
+    this.#lastPrintedMsByNote.set(key, nowMs)
+    if (this.#json) this.#printJson({ event: 'note', code, text })
     else this.#printLine(printable(text))
   }
 
   /** Prints a message from the command itself on standard error. */
   printMessage(text: string): void {
-    if (this.#json) this.#emit({ event: 'say', text })
+    if (this.#json) this.#printJson({ event: 'say', text })
     else this.#printLine(printableStack(text))
   }
 
   /** Prints the result on standard output: `fields` as JSON with `--json`, otherwise `lines`. */
-  result(fields: object, lines: readonly string[]): void {
+  printResult(fields: object, lines: readonly string[]): void {
     this.#clear()
-    if (this.#json) this.#emit({ event: 'result', ...fields })
+    if (this.#json) this.#printJson({ event: 'result', ...fields })
     else for (const line of lines) print(printable(line))
   }
 
@@ -98,7 +98,7 @@ export class ProgressDisplay implements ProgressReporter {
   #render(): void {
     const { read, written, equal, removed, events, behind, compared, left } = this.#counts
     if (this.#json) {
-      this.#emit({ event: 'progress', phase: this.#phase, ...this.#counts })
+      this.#printJson({ event: 'progress', phase: this.#phase, ...this.#counts })
       return
     }
     const done = this.#phase === 'verifying' ? compared : this.#phase === 'following' ? events : read
@@ -108,7 +108,7 @@ export class ProgressDisplay implements ProgressReporter {
     else if (this.#phase === 'verifying') parts.push(`${formatCount(compared)} compared`)
     else
       parts.push(
-        this.#bar(read),
+        this.#formatBar(read),
         `${formatCount(read)} read`,
         `${formatCount(written)} written`,
         `${formatCount(equal)} equal`,
@@ -117,7 +117,7 @@ export class ProgressDisplay implements ProgressReporter {
     if (removed > 0) parts.push(`${formatCount(removed)} removed`)
     if (this.#rate > 0) parts.push(`${formatCount(this.#rate)}/s`)
     const text = parts.filter((part) => part !== '').join('  ')
-    if (!this.#terminal) {
+    if (!this.#isTerminal) {
       this.#printLine(text)
       return
     }
@@ -125,7 +125,7 @@ export class ProgressDisplay implements ProgressReporter {
     this.#lineShown = true
   }
 
-  #bar(read: number): string {
+  #formatBar(read: number): string {
     if (this.#total === undefined || this.#total === 0) return ''
     const fraction = Math.min(1, read / this.#total)
     const full = Math.round(fraction * BAR_CHARS)
@@ -134,11 +134,11 @@ export class ProgressDisplay implements ProgressReporter {
 
   #updateRate(done: number): void {
     const nowMs = performance.now()
-    if (done < this.#rateFrom) this.#rateFrom = 0
-    if (nowMs - this.#rateAtMs < 1_000) return
-    this.#rate = Math.round(((done - this.#rateFrom) * 1000) / (nowMs - this.#rateAtMs))
-    this.#rateAtMs = nowMs
-    this.#rateFrom = done
+    if (done < this.#rateSampleCount) this.#rateSampleCount = 0
+    if (nowMs - this.#rateSampleMs < 1_000) return
+    this.#rate = Math.round(((done - this.#rateSampleCount) * 1000) / (nowMs - this.#rateSampleMs))
+    this.#rateSampleMs = nowMs
+    this.#rateSampleCount = done
   }
 
   #printLine(text: string): void {
@@ -151,7 +151,7 @@ export class ProgressDisplay implements ProgressReporter {
     this.#lineShown = false
   }
 
-  #emit(fields: object): void {
+  #printJson(fields: object): void {
     print(JSON.stringify(fields))
   }
 }

@@ -5,10 +5,10 @@
 import type { Command } from 'commander'
 import editDistance from 'damerau-levenshtein'
 import type { BadFlag } from './arguments.ts'
-import { durationMs } from './go-values.ts'
+import { parseGoDurationMs } from './go-values.ts'
 
 /** Maps commands of etcdctl v3 and other stores, by their full path, to the equivalent muster command. */
-const COMMANDS: ReadonlyMap<string, string> = new Map([
+const EQUIVALENT_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['put', 'set KEY VALUE'],
   ['del', 'rm KEY (with -r for a directory)'],
   ['delete', 'rm KEY (with -r for a directory)'],
@@ -37,19 +37,19 @@ const COMMANDS: ReadonlyMap<string, string> = new Map([
   ['role revoke-permission', 'role revoke ROLE --path PATH --read (or --write, --readwrite)'],
 ])
 
-const NO_MAINTENANCE = 'muster compacts its data by itself, so there is no such command'
-const SERVER = 'the server is a command of its own: run musterd'
-const WITHOUT_EQUIVALENT: ReadonlyMap<string, string> = new Map([
-  ['compaction', NO_MAINTENANCE],
-  ['defrag', NO_MAINTENANCE],
+const NO_MAINTENANCE_HINT = 'muster compacts its data by itself, so there is no such command'
+const SERVER_HINT = 'the server is a command of its own: run musterd'
+const HINTS_WITHOUT_EQUIVALENT: ReadonlyMap<string, string> = new Map([
+  ['compaction', NO_MAINTENANCE_HINT],
+  ['defrag', NO_MAINTENANCE_HINT],
   ['move-leader', 'send POST /muster/v1/leader to a member, or use muster console'],
-  ['start', SERVER],
-  ['serve', SERVER],
-  ['server', SERVER],
+  ['start', SERVER_HINT],
+  ['serve', SERVER_HINT],
+  ['server', SERVER_HINT],
 ])
 
 /** Flags of etcdctl v3. */
-const FLAGS: ReadonlyMap<string, string> = new Map([
+const V3_FLAG_HINTS: ReadonlyMap<string, string> = new Map([
   ['prefix', 'keys form directories here: use -r with ls, rm or watch'],
   ['keys-only', 'muster ls -r lists keys without their values'],
   ['print-value-only', 'muster get prints only the value anyway'],
@@ -68,18 +68,20 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
 /** Suggests a replacement for a command that `group` does not have. */
 export function hintForCommand(group: Command, name: string): string {
   const prefix = group.parent === null ? '' : `${group.name()} `
-  const equivalent = COMMANDS.get(prefix + name)
+  const equivalent = EQUIVALENT_COMMANDS.get(prefix + name)
   if (equivalent !== undefined) return `use muster ${equivalent}`
-  const other = WITHOUT_EQUIVALENT.get(prefix + name)
-  if (other !== undefined) return other
+  const advice = HINTS_WITHOUT_EQUIVALENT.get(prefix + name)
+  if (advice !== undefined) return advice
   const names = group.commands.map((command) => command.name())
-  const near = closestNames(name, names).map((found) => `muster ${prefix}${found}`)
-  return near.length === 0 ? `muster ${prefix}--help lists the commands` : `did you mean ${near.join(' or ')}?`
+  const suggestions = closestNames(name, names).map((found) => `muster ${prefix}${found}`)
+  return suggestions.length === 0
+    ? `muster ${prefix}--help lists the commands`
+    : `did you mean ${suggestions.join(' or ')}?`
 }
 
 /** Suggests a fix for an unknown flag of `command`, or for an invalid flag value. */
-export function hintForFlag(command: Command, { name, refused }: BadFlag): string | undefined {
-  if (refused !== undefined) return hintForValue(name, refused.option.flags, refused.value)
+export function hintForFlag(command: Command, { name, rejectedValue }: BadFlag): string | undefined {
+  if (rejectedValue !== undefined) return hintForValue(name, rejectedValue.option.flags, rejectedValue.value)
   const flags: string[] = []
   for (let owner: Command | null = command; owner !== null; owner = owner.parent) {
     const visible = owner.options.filter(({ hidden }) => !hidden)
@@ -91,11 +93,12 @@ export function hintForFlag(command: Command, { name, refused }: BadFlag): strin
   const letters = [...name].map((letter) => `-${letter}`)
   if (letters.every((letter) => flags.includes(letter)))
     return `short flags cannot be joined: write ${letters.join(' ')}`
-  const isOwn = (subcommand: Command): boolean => subcommand.options.some(({ long }) => long === `--${name}`)
-  if (!FLAGS.has(name) && command.commands.some(isOwn)) return `put --${name} after the name of its command`
+  const declaresFlag = (subcommand: Command): boolean => subcommand.options.some(({ long }) => long === `--${name}`)
+  if (!V3_FLAG_HINTS.has(name) && command.commands.some(declaresFlag))
+    return `put --${name} after the name of its command`
   const long = flags.filter((flag) => flag.startsWith('--')).map((flag) => flag.slice(2))
-  const near = name.length > 1 ? closestNames(name, long).map((found) => `--${found}`) : []
-  return FLAGS.get(name) ?? (near.length === 0 ? undefined : `did you mean ${near.join(' or ')}?`)
+  const suggestions = name.length > 1 ? closestNames(name, long).map((found) => `--${found}`) : []
+  return V3_FLAG_HINTS.get(name) ?? (suggestions.length === 0 ? undefined : `did you mean ${suggestions.join(' or ')}?`)
 }
 
 /** @param declared The flag as the help shows it, including the placeholder for its value. */
@@ -111,7 +114,7 @@ function hintForValue(name: string, declared: string, value: string): string | u
 
 function parseSeconds(duration: string): number | undefined {
   try {
-    return Math.ceil(durationMs(duration) / 1000)
+    return Math.ceil(parseGoDurationMs(duration) / 1000)
   } catch {
     return undefined
   }
@@ -120,9 +123,9 @@ function parseSeconds(duration: string): number | undefined {
 /** Returns the names with the smallest edit distance from `text`. If none is close, returns the names that begin with it. */
 function closestNames(text: string, names: readonly string[]): readonly string[] {
   const typed = text.toLowerCase()
-  const allowed = typed.length > 4 ? 2 : 1
-  const candidates = names.filter((name) => Math.abs(name.length - typed.length) <= allowed)
-  const least = Math.min(allowed, ...candidates.map((name) => editDistance(typed, name).steps))
-  const near = candidates.filter((name) => editDistance(typed, name).steps === least)
-  return near.length > 0 || typed.length < 2 ? near : names.filter((name) => name.startsWith(typed))
+  const distanceMax = typed.length > 4 ? 2 : 1
+  const candidates = names.filter((name) => Math.abs(name.length - typed.length) <= distanceMax)
+  const smallestDistance = Math.min(distanceMax, ...candidates.map((name) => editDistance(typed, name).steps))
+  const suggestions = candidates.filter((name) => editDistance(typed, name).steps === smallestDistance)
+  return suggestions.length > 0 || typed.length < 2 ? suggestions : names.filter((name) => name.startsWith(typed))
 }

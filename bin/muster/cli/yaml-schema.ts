@@ -3,15 +3,15 @@
  * `no`.
  */
 import * as v from 'valibot'
-import { closedObject } from '../../../src/platform/schema.ts'
+import { strictObject } from '../../../src/platform/schema.ts'
 import { readYaml, type YamlOptions } from '../../../src/platform/yaml-text.ts'
 
-export const AS_TEXT: YamlOptions = { schema: 'failsafe', customTags: ['null'], merge: true }
+export const STRING_SCALAR_OPTIONS: YamlOptions = { schema: 'failsafe', customTags: ['null'], merge: true }
 const NOT_A_MAP_MESSAGE = 'expected names, each with a colon'
 
 /** Parses mappings to `Map`s, which keep the order of numeric keys. */
-export function readTextYaml(text: string): unknown {
-  return readYaml(text, AS_TEXT).toJS({ mapAsMap: true })
+export function readYamlAsStrings(text: string): unknown {
+  return readYaml(text, STRING_SCALAR_OPTIONS).toJS({ mapAsMap: true })
 }
 
 /** A schema for a mapping whose keys are names chosen by the operator. */
@@ -25,7 +25,7 @@ export function objectOf<Entries extends v.ObjectEntries>(entries: Entries) {
   return v.pipe(
     nameMap(v.unknown()),
     v.transform((map) => Object.fromEntries([...map].filter(isKept))),
-    closedObject(entries),
+    strictObject(entries),
   )
 }
 

@@ -5,11 +5,11 @@ import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { hint } from '../cli/hints.ts'
+import { printHint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
 import { EtcdctlCluster, type EtcdctlMember } from '../etcdctl/cluster.ts'
-import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { keyCommandError, STATUS } from '../etcdctl/failures.ts'
+import { addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { ETCDCTL_EXIT, keyCommandError } from '../etcdctl/failures.ts'
 
 const POLL_INTERVAL_MS = 10_000
 
@@ -18,9 +18,9 @@ interface HealthFlags extends ConnectionFlags {
 }
 
 export function addClusterHealth(program: Command): void {
-  addCommand(program, 'cluster-health', 'check the health of every member, as etcdctl does')
+  addEtcdctlCommand(program, 'cluster-health', 'check the health of every member, as etcdctl does')
     .option('-f, --forever', 'repeat every 10 seconds, until Ctrl-C')
-    .addHelpText('after', examples('cluster-health'))
+    .addHelpText('after', formatExamples('cluster-health'))
     .action(etcdctlAction(run))
 }
 
@@ -33,7 +33,7 @@ async function run(cmd: Command): Promise<void> {
     const healthy = await countHealthy(cluster, members)
     printLine(`cluster is ${healthy === members.length ? 'healthy' : healthy === 0 ? 'unavailable' : 'degraded'}`)
     if (flags.forever !== true) {
-      if (healthy < members.length) process.exitCode = STATUS.unhealthy
+      if (healthy < members.length) process.exitCode = ETCDCTL_EXIT.unhealthy
       return
     }
     printLine('', 'next check after 10 second...', '')
@@ -46,7 +46,7 @@ async function membersOf(cluster: EtcdctlCluster): Promise<readonly EtcdctlMembe
     return await cluster.members()
   } catch (error) {
     printLine('cluster may be unhealthy: failed to list members')
-    throw keyCommandError(STATUS.refused, error)
+    throw keyCommandError(ETCDCTL_EXIT.refused, error)
   }
 }
 
@@ -60,7 +60,9 @@ async function countHealthy(cluster: EtcdctlCluster, members: readonly EtcdctlMe
     const found = await checkFirstReachableUrl(cluster, id, clientURLs)
     if (found === undefined) {
       printLine(`member ${id} is unreachable: [${clientURLs.join(' ')}] are all unreachable`)
-      hint('a member may run, and only be unreachable from here: muster status also asks the other members about it')
+      printHint(
+        'a member may run, and only be unreachable from here: muster status also asks the other members about it',
+      )
     } else if (found.isHealthy) printLine(`member ${id} is healthy: got healthy result from ${found.url}`)
     else printLine(`member ${id} is unhealthy: got unhealthy result from ${found.url}`)
     if (found?.isHealthy === true) healthy += 1

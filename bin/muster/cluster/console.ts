@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ListenAddress, parseListen } from '../../../src/agents/ambassador/settings.ts'
+import { type ListenAddress, parseListenAddress } from '../../../src/agents/ambassador/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { Endpoints, originOf } from '../../../src/client/failover/endpoints.ts'
@@ -15,7 +15,7 @@ import type { ClientTls } from '../../../src/client/transport/credentials.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
-import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
+import { type ConnectionFlags, loadClientTls } from '../cli/connection.ts'
 import { parseEndpoints, resolveEndpoints, splitList } from '../cli/endpoints.ts'
 import { formatError, printNotice, runCommand } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
@@ -28,8 +28,8 @@ interface ConsoleFlags extends ConnectionFlags {
   readonly open: boolean
 }
 
-const PATH = '/muster/console/'
-const BROWSERS: Readonly<Record<string, string>> = { linux: 'xdg-open', darwin: 'open' }
+const CONSOLE_PATH = '/muster/console/'
+const BROWSER_OPENERS: Readonly<Record<string, string>> = { linux: 'xdg-open', darwin: 'open' }
 
 const HELP = `
 By default it opens the console of the member at the endpoint. With --listen or --cluster it serves a console itself until
@@ -57,14 +57,14 @@ export function addConsole(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
       const flags = self.optsWithGlobals<ConsoleFlags>()
-      const isServed = flags.listen !== undefined || flags.cluster !== undefined
-      await runCommand(() => (isServed ? serve(flags) : openMemberConsole(flags)))
+      const shouldServe = flags.listen !== undefined || flags.cluster !== undefined
+      await runCommand(() => (shouldServe ? serve(flags) : openMemberConsole(flags)))
     })
 }
 
 function parseListenFlag(text: string): ListenAddress {
   try {
-    return parseListen(text)
+    return parseListenAddress(text)
   } catch (error) {
     throw new InvalidArgumentError(messageOf(error))
   }
@@ -96,14 +96,14 @@ function urlsOf(texts: readonly string[], tls?: ClientTls): readonly string[] {
 /** Opens the console of the first member that has one. Returns the exit status. */
 async function openMemberConsole(flags: ConsoleFlags): Promise<number> {
   const { endpoints } = await resolveEndpoints(flags)
-  const urls = urlsOf(endpoints, tlsOf(flags))
-  await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: tlsOf(flags) })
+  const urls = urlsOf(endpoints, loadClientTls(flags))
+  await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: loadClientTls(flags) })
   const failures: string[] = []
   for (const url of urls) {
     try {
-      const { status } = await client.request('GET', `${PATH}settings.json`, { endpoint: url })
+      const { status } = await client.request('GET', `${CONSOLE_PATH}settings.json`, { endpoint: url })
       if (status === 200) {
-        printAndOpen(`${url}${PATH}`, flags.open)
+        printAndOpen(`${url}${CONSOLE_PATH}`, flags.open)
         return 0
       }
       failures.push(`${url} has no console: muster console --listen :8080 --endpoints ${url} serves one for it`)
@@ -122,11 +122,11 @@ async function serve(flags: ConsoleFlags): Promise<number> {
   const { host, port } = flags.listen ?? { host: '127.0.0.1', port: 0 }
   const { ConsoleServer } = await import('../../../src/server/console-proxy/console-server.ts')
   const server = new ConsoleServer({
-    clusters: flags.cluster?.map((each) => ({ ...each, endpoints: urlsOf(each.endpoints, tlsOf(flags)) })) ?? [
+    clusters: flags.cluster?.map((each) => ({ ...each, endpoints: urlsOf(each.endpoints, loadClientTls(flags)) })) ?? [
       await clusterAtEndpoints(flags),
     ],
     folder,
-    tls: tlsOf(flags),
+    tls: loadClientTls(flags),
     log: { debug() {}, info() {}, warn: logToStderr, error: logToStderr },
   })
   const stopSignal = Promise.withResolvers<void>()
@@ -139,7 +139,7 @@ async function serve(flags: ConsoleFlags): Promise<number> {
     )
     // A browser cannot open a wildcard address.
     const isWildcard = address.hostname === '0.0.0.0' || address.hostname === '[::]'
-    printAndOpen(`http://${isWildcard ? 'localhost' : address.hostname}:${address.port}${PATH}`, flags.open)
+    printAndOpen(`http://${isWildcard ? 'localhost' : address.hostname}:${address.port}${CONSOLE_PATH}`, flags.open)
     await stopSignal.promise
   } finally {
     await server.close()
@@ -148,7 +148,7 @@ async function serve(flags: ConsoleFlags): Promise<number> {
 }
 
 async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> {
-  const urls = urlsOf((await resolveEndpoints(flags)).endpoints, tlsOf(flags))
+  const urls = urlsOf((await resolveEndpoints(flags)).endpoints, loadClientTls(flags))
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
 }
 
@@ -165,7 +165,7 @@ function logToStderr(fields: object, message: string): void {
 /** Prints the URL, and opens it if a browser is available. */
 function printAndOpen(url: string, shouldOpen: boolean): void {
   print(url)
-  const opener = BROWSERS[process.platform]
+  const opener = BROWSER_OPENERS[process.platform]
   // Without a display, xdg-open would start a text-mode browser.
   const hasScreen = process.platform !== 'linux' || process.env['DISPLAY'] || process.env['WAYLAND_DISPLAY']
   if (!shouldOpen || opener === undefined || !hasScreen) return

@@ -15,9 +15,9 @@ import { messageOf } from '../../../src/platform/coded-error.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
-import { type ConnectionFlags, connectionCa, tlsFilesOf, tlsOf } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionFileCa, loadClientTls, tlsFilesOf } from '../cli/connection.ts'
 import { firstEnv, hasEndpointFlags, hasEndpointVariables, musterEnv, resolveEndpoints } from '../cli/endpoints.ts'
-import { hint, hintForError } from '../cli/hints.ts'
+import { hintForError, printHint } from '../cli/hints.ts'
 
 /** Longer than the one second that a member allows for its own health check. */
 const HEALTH_TIMEOUT_MS = 3_000
@@ -47,7 +47,7 @@ export function addHealthcheck(program: Command): void {
       .addHelpText('after', HELP)
       .action(async (_options: object, cmd: Command) => {
         const flags: HealthcheckFlags = cmd.optsWithGlobals()
-        process.exitCode = (await areHealthy(flags)) ? 0 : 1
+        process.exitCode = (await checkAllTargets(flags)) ? 0 : 1
       })
   }
 }
@@ -68,13 +68,14 @@ interface HealthTargets {
 async function resolveTargets(flags: HealthcheckFlags): Promise<HealthTargets> {
   if (flags.url !== undefined)
     return { urls: [flags.url.includes('://') ? flags.url : `http://${flags.url}`], isLocalMember: false }
-  const isMember = musterEnv('CONFIG_FILE') ?? musterEnv('LISTEN_CLIENT_URLS') ?? firstEnv('ETCD_LISTEN_CLIENT_URLS')
-  if (!hasEndpointFlags(flags) && (isMember !== undefined || !hasEndpointVariables())) {
+  const localMemberSetting =
+    musterEnv('CONFIG_FILE') ?? musterEnv('LISTEN_CLIENT_URLS') ?? firstEnv('ETCD_LISTEN_CLIENT_URLS')
+  if (!hasEndpointFlags(flags) && (localMemberSetting !== undefined || !hasEndpointVariables())) {
     return { urls: [ownClientUrl(process.env, await configFileClientUrl())], isLocalMember: true }
   }
   const { endpoints, servername } = await resolveEndpoints(flags)
   return {
-    urls: new Endpoints(endpoints, 'given', tlsOf(flags)).urls,
+    urls: new Endpoints(endpoints, 'given', loadClientTls(flags)).urls,
     isLocalMember: false,
     servername,
   }
@@ -86,12 +87,13 @@ async function configFileClientUrl(): Promise<string | undefined> {
   const loaded = (await import('../../../src/server/config/load.ts')).loadConfig([], process.env)
   if ('exit' in loaded) return undefined
   const url = loaded.config.listenClientUrls[0]?.href
-  // `muster init` writes [::] to mean both IPv4 and IPv6, but many containers have no ::1.
+  // `muster init` writes [::] to mean both IPv4 and IPv6, but many containers have no ::1. `folder` is set if that command wrote the
+  // config.
   return loaded.config.folder === undefined ? url : url?.replace('[::]', '0.0.0.0')
 }
 
 /** Returns whether all targets are healthy. Every target is checked, even if one fails. */
-async function areHealthy(flags: HealthcheckFlags): Promise<boolean> {
+async function checkAllTargets(flags: HealthcheckFlags): Promise<boolean> {
   try {
     const targets = await resolveTargets(flags)
     const urls = targets.urls.map((url) =>
@@ -99,7 +101,7 @@ async function areHealthy(flags: HealthcheckFlags): Promise<boolean> {
     )
     const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, targets) : {}
     const timeoutMs = Math.min(TIMER_MS_MAX, flags.timeout || HEALTH_TIMEOUT_MS)
-    const results = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
+    const results = urls.map((url) => checkHealth(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
     return (await Promise.all(results)).every((passed) => passed)
   } catch (error) {
     return reportRequestFailure(error)
@@ -118,7 +120,7 @@ function reportRequestFailure(error: unknown): false {
 function tlsOptions(flags: HealthcheckFlags, { isLocalMember, servername }: HealthTargets): RequestOptions {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
   const ca =
-    (isLocalMember ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readPem(caFile))
+    (isLocalMember ? undefined : connectionFileCa(flags)?.ca) ?? (caFile === undefined ? undefined : readPem(caFile))
   // Fall back to the member's own certificate, which is commonly valid for both server and client use.
   const cert = certFile ?? musterEnv('CERT_FILE') ?? firstEnv('ETCD_CERT_FILE')
   const key = keyFile ?? musterEnv('KEY_FILE') ?? firstEnv('ETCD_KEY_FILE')
@@ -132,16 +134,16 @@ function tlsOptions(flags: HealthcheckFlags, { isLocalMember, servername }: Heal
 }
 
 /** Prints one line about the member and returns whether it is healthy. */
-async function isHealthy(url: URL, options: RequestOptions, timeoutMs: number): Promise<boolean> {
+async function checkHealth(url: URL, options: RequestOptions, timeoutMs: number): Promise<boolean> {
   try {
     const { status, body } = await get(url, options, timeoutMs)
     const healthy = status === 200 && /"health":\s*"?true"?/.test(body)
     report(healthy, `${redactLogin(url.href)} says ${status} ${body.slice(0, 200)}`)
-    hint(hintForError(body))
+    printHint(hintForError(body))
     return healthy
   } catch (error) {
     reportRequestFailure(error)
-    hint(hintForError(`${url.origin}: ${reasonOf(error)}`))
+    printHint(hintForError(`${url.origin}: ${reasonOf(error)}`))
     return false
   }
 }

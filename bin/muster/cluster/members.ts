@@ -7,10 +7,10 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { printLine } from '../cli/output.ts'
 import { EtcdctlCluster, type EtcdctlMember, parseJson } from '../etcdctl/cluster.ts'
-import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { adminCommandError, CommandFailed, RequestFailed, STATUS } from '../etcdctl/failures.ts'
+import { addCommandGroup, addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { adminCommandError, CommandFailed, ETCDCTL_EXIT, RequestFailed } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
-import { addWaitOption, type MemberWaitFlags, NotReadyError, withRetry } from './retry.ts'
+import { addWaitOption, type MemberWaitFlags, NotReadyError, retryWhileNotReady } from './retry.ts'
 
 export const OPEN_PEER_PORT_OPTION = [
   '--allow-open-peer-port',
@@ -19,30 +19,32 @@ export const OPEN_PEER_PORT_OPTION = [
 
 export function addMemberCommands(program: Command): void {
   const member = addCommandGroup(program, 'member', 'list, add, update and remove members')
-  addCommand(member, 'list', 'list the members')
-    .addHelpText('after', examples('member list'))
+  addEtcdctlCommand(member, 'list', 'list the members')
+    .addHelpText('after', formatExamples('member list'))
     .action(etcdctlAction(list))
-  addWaitOption(addCommand(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
+  addWaitOption(addEtcdctlCommand(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
     .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText(
       'after',
-      examples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
+      formatExamples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
     )
     .action(etcdctlAction(add))
-  addWaitOption(addCommand(member, 'promote', 'check that a new member votes, or wait until it does', '<memberID>'))
-    .addHelpText('after', examples('member promote --wait 5m a8266ecf031671f3'))
+  addWaitOption(
+    addEtcdctlCommand(member, 'promote', 'check that a new member votes, or wait until it does', '<memberID>'),
+  )
+    .addHelpText('after', formatExamples('member promote --wait 5m a8266ecf031671f3'))
     .action(etcdctlAction(promote))
-  addWaitOption(addCommand(member, 'remove', 'remove a member permanently', '<memberID>'))
-    .addHelpText('after', examples('member remove a8266ecf031671f3'))
+  addWaitOption(addEtcdctlCommand(member, 'remove', 'remove a member permanently', '<memberID>'))
+    .addHelpText('after', formatExamples('member remove a8266ecf031671f3'))
     .action(etcdctlAction(remove))
-  addCommand(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
+  addEtcdctlCommand(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
     .option(...OPEN_PEER_PORT_OPTION)
-    .addHelpText('after', examples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
+    .addHelpText('after', formatExamples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
     .action(etcdctlAction(update))
 }
 
 async function list(cmd: Command): Promise<void> {
-  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  if (cmd.args.length > 0) throw new CommandFailed(ETCDCTL_EXIT.error, 'No arguments accepted')
   await using cluster = await openCluster(cmd)
   const members = await membersOf(cluster)
   const leader = await leaderOf(cluster)
@@ -57,15 +59,15 @@ async function list(cmd: Command): Promise<void> {
 
 async function add(cmd: Command): Promise<void> {
   const [name = '', url = ''] = cmd.args
-  if (cmd.args.length !== 2) throw new CommandFailed(STATUS.error, 'Provide a name and a single member peerURL')
+  if (cmd.args.length !== 2) throw new CommandFailed(ETCDCTL_EXIT.error, 'Provide a name and a single member peerURL')
   await using cluster = await openCluster(cmd)
   const peerURLs = [parsePeerUrl(url)]
-  await refuseFirstOpenPort(cmd, cluster, peerURLs)
+  await refuseFirstOpenPeerPort(cmd, cluster, peerURLs)
   const added = await changeMember(cluster, 'POST', '', [201, 409], {
     body: { peerURLs },
     ...cmd.opts<MemberWaitFlags>(),
   })
-  if (added.status !== 201) throw new CommandFailed(STATUS.error, parseErrorMessage(added.text))
+  if (added.status !== 201) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(added.text))
   const { id } = parseJson(added.text) as EtcdctlMember
   printLine(`Added member named ${name} with ID ${id} to cluster`)
   const initialCluster = (await membersOf(cluster)).flatMap((member) =>
@@ -84,10 +86,10 @@ function shellQuote(text: string): string {
 /** Only checks or waits, because promotion is automatic: muster's members become voters once they have caught up, and etcd's vote at once. */
 async function promote(cmd: Command): Promise<void> {
   const [id = ''] = cmd.args
-  if (cmd.args.length !== 1) throw new CommandFailed(STATUS.error, 'Provide a single member ID')
+  if (cmd.args.length !== 1) throw new CommandFailed(ETCDCTL_EXIT.error, 'Provide a single member ID')
   await using cluster = await openCluster(cmd)
   try {
-    await withRetry(cmd.opts<MemberWaitFlags>(), async () => {
+    await retryWhileNotReady(cmd.opts<MemberWaitFlags>(), async () => {
       const member = (await cluster.members()).find((each) => each.id === id)
       if (member === undefined) throw new RequestFailed(`Couldn't find a member in the cluster with an ID of ${id}.`)
       const { status, text } = await cluster.send({ method: 'GET', target: '/muster/v1/status' })
@@ -104,7 +106,7 @@ async function promote(cmd: Command): Promise<void> {
 
 async function remove(cmd: Command): Promise<void> {
   const [id = ''] = cmd.args
-  if (cmd.args.length !== 1) throw new CommandFailed(STATUS.error, 'Provide a single member ID')
+  if (cmd.args.length !== 1) throw new CommandFailed(ETCDCTL_EXIT.error, 'Provide a single member ID')
   await using cluster = await openCluster(cmd)
   const members = await membersOf(cluster, 'Error while verifying ID against known members: ')
   const hints = members
@@ -114,7 +116,7 @@ async function remove(cmd: Command): Promise<void> {
       return `${line}\n\tmuster member remove ${member.id}\n`
     })
   if (!members.some((member) => member.id === id)) {
-    throw new CommandFailed(STATUS.error, ...hints, `Couldn't find a member in the cluster with an ID of ${id}.`)
+    throw new CommandFailed(ETCDCTL_EXIT.error, ...hints, `Couldn't find a member in the cluster with an ID of ${id}.`)
   }
   const errorPrefix = `Received an error trying to remove member ${id}: `
   await changeMember(cluster, 'DELETE', id, [204, 410], { errorPrefix, ...cmd.opts<MemberWaitFlags>() })
@@ -125,13 +127,13 @@ async function update(cmd: Command): Promise<void> {
   const [id = '', urls = ''] = cmd.args
   if (cmd.args.length !== 2) {
     const message = 'Provide an ID and a list of comma separated peerURL'
-    throw new CommandFailed(STATUS.error, `${message} (0xabcd http://example.com,http://example1.com)`)
+    throw new CommandFailed(ETCDCTL_EXIT.error, `${message} (0xabcd http://example.com,http://example1.com)`)
   }
   await using cluster = await openCluster(cmd)
   const peerURLs = urls.split(',').map(parsePeerUrl).sort()
-  await refuseFirstOpenPort(cmd, cluster, peerURLs)
+  await refuseFirstOpenPeerPort(cmd, cluster, peerURLs)
   const { status, text } = await changeMember(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
-  if (status !== 204) throw new CommandFailed(STATUS.error, parseErrorMessage(text))
+  if (status !== 204) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(text))
   printLine(`Updated member with ID ${id} in cluster`)
 }
 
@@ -139,7 +141,11 @@ async function update(cmd: Command): Promise<void> {
  * Refuses the cluster's first peer port without certificates, because such a port bypasses authentication. If the cluster already has one,
  * its operator has accepted the risk.
  */
-async function refuseFirstOpenPort(cmd: Command, cluster: EtcdctlCluster, peerURLs: readonly string[]): Promise<void> {
+async function refuseFirstOpenPeerPort(
+  cmd: Command,
+  cluster: EtcdctlCluster,
+  peerURLs: readonly string[],
+): Promise<void> {
   if (cmd.opts()['allowOpenPeerPort'] === true) return
   if (membersWithOpenPeerPort([{ id: 'new', name: '', peerURLs }]).length === 0) return
   if (membersWithOpenPeerPort(await membersOf(cluster)).length > 0) return
@@ -148,7 +154,7 @@ async function refuseFirstOpenPort(cmd: Command, cluster: EtcdctlCluster, peerUR
   })
   if (status !== 200 || (parseJson(text) as { readonly enabled?: boolean }).enabled !== true) return
   throw new CommandFailed(
-    STATUS.error,
+    ETCDCTL_EXIT.error,
     'Nothing was changed: this cluster has logins, and any client that reaches a peer URL without TLS could bypass them.',
     'Use an https URL with peer certificates. If a firewall admits only the members to that port, add --allow-open-peer-port.',
   )
@@ -193,7 +199,9 @@ async function changeMember(
 ): Promise<{ readonly status: number; readonly text: string }> {
   try {
     const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
-    const reply = await withRetry(flags, () => cluster.send({ method, target: pathUrl('members', id), ...json }))
+    const reply = await retryWhileNotReady(flags, () =>
+      cluster.send({ method, target: pathUrl('members', id), ...json }),
+    )
     if (!accepted.includes(reply.status)) throw new RequestFailed(`unexpected status code ${reply.status}`)
     return reply
   } catch (error) {
@@ -213,19 +221,19 @@ function parsePeerUrl(text: string): string {
   const [port] = /:[^:\]]*$/.exec(host) ?? [':']
   if (!/^:\d*$/.test(port)) {
     throw new CommandFailed(
-      STATUS.error,
+      ETCDCTL_EXIT.error,
       `parse ${JSON.stringify(url)}: invalid port ${JSON.stringify(port)} after host`,
     )
   }
   if (host.includes(' ')) {
-    throw new CommandFailed(STATUS.error, `parse ${JSON.stringify(url)}: invalid character " " in host name`)
+    throw new CommandFailed(ETCDCTL_EXIT.error, `parse ${JSON.stringify(url)}: invalid character " " in host name`)
   }
   if (!/^(https?|unixs?)$/.test(scheme)) {
-    throw new CommandFailed(STATUS.error, `URL scheme must be http, https, unix, or unixs: ${url}`)
+    throw new CommandFailed(ETCDCTL_EXIT.error, `URL scheme must be http, https, unix, or unixs: ${url}`)
   }
   if (!/^(\[[^\]]*\]|[^:[\]]*):[^:]*$/.test(host)) {
-    throw new CommandFailed(STATUS.error, `URL address does not have the form "host:port": ${url}`)
+    throw new CommandFailed(ETCDCTL_EXIT.error, `URL address does not have the form "host:port": ${url}`)
   }
-  if (rest.startsWith('/')) throw new CommandFailed(STATUS.error, `URL must not contain a path: ${url}`)
+  if (rest.startsWith('/')) throw new CommandFailed(ETCDCTL_EXIT.error, `URL must not contain a path: ${url}`)
   return url
 }

@@ -5,7 +5,7 @@
 import type { Command } from 'commander'
 import pRetry, { type RetryContext } from 'p-retry'
 import { printNotice } from '../cli/exit.ts'
-import { timeMs } from '../cli/go-values.ts'
+import { parseTimeMs } from '../cli/go-values.ts'
 import { RequestFailed } from '../etcdctl/failures.ts'
 
 const RETRY_INTERVAL_MS = 1_000
@@ -22,21 +22,21 @@ export function addWaitOption(command: Command): Command {
   return command.option(
     '--wait <DURATION>',
     'if the cluster is not ready, retry for this long, such as 2m (default: no retry)',
-    timeMs,
+    parseTimeMs,
   )
 }
 
 /** Runs `work`, and retries while it throws `NotReadyError` and time remains. Prints the reason for waiting on standard error. */
-export function withRetry<T>({ wait = 0 }: MemberWaitFlags, work: () => Promise<T>): Promise<T> {
-  let printed = ''
+export function retryWhileNotReady<T>({ wait = 0 }: MemberWaitFlags, work: () => Promise<T>): Promise<T> {
+  let lastPrintedReason = ''
   const onFailedAttempt = ({ error }: RetryContext): void => {
     if (!(error instanceof NotReadyError)) throw error
     if (wait === 0)
       throw new RequestFailed(`${error.message}\nmuster: with --wait 2m this command waits for that by itself`)
     // Reasons that differ only in a number of seconds are printed once.
     const reason = error.message.replaceAll(/\d+ s\b/g, '')
-    if (reason !== printed) printNotice(`waiting: ${error.message}`)
-    printed = reason
+    if (reason !== lastPrintedReason) printNotice(`waiting: ${error.message}`)
+    lastPrintedReason = reason
   }
   const retryOptions = {
     retries: Number.POSITIVE_INFINITY,

@@ -2,7 +2,7 @@
 import type { Status } from '../../../src/client/cluster/status.ts'
 import type { MemberSurvey, ObservedMember } from './status-members.ts'
 import type { ClusterStatusReport } from './status-report.ts'
-import { splitAlarms } from './status-split.ts'
+import { splitClusterAlarms } from './status-split.ts'
 
 /** A follower that lags by more entries is reported. Members are queried at slightly different times, which causes a smaller apparent lag. */
 const LAG_MAX = 5_000
@@ -12,49 +12,52 @@ export function buildReport(survey: MemberSurvey): ClusterStatusReport {
     const { problem, lag = 0 } = member
     return problem === '' && lag > LAG_MAX ? { ...member, problem: `is ${lag} entries behind` } : member
   })
-  const alive = members.flatMap(({ status }) => status ?? [])
-  const leader = mostCommon(alive.map((status) => status.leader))
-  const { learners } = alive.find(({ member }) => member.id === leader) ?? alive[0] ?? {}
-  const alarms = [...splitAlarms(survey.given), ...alarmsOf(members, alive, leader)]
-  const expiring = Math.max(0, ...members.map(({ tokensExpiring }) => tokensExpiring ?? 0))
+  const servingStatuses = members.flatMap(({ status }) => status ?? [])
+  const leader = mostCommon(servingStatuses.map((status) => status.leader))
+  const { learners } = servingStatuses.find(({ member }) => member.id === leader) ?? servingStatuses[0] ?? {}
+  const alarms = [...splitClusterAlarms(survey.endpointStatuses), ...alarmsOf(members, servingStatuses, leader)]
+  const expiringTokenCount = Math.max(0, ...members.map(({ tokensExpiring }) => tokensExpiring ?? 0))
   return {
     healthy: alarms.length === 0,
-    clusterId: alive.map(({ clusterId }) => clusterId).find((id) => id !== '') ?? '',
+    clusterId: servingStatuses.map(({ clusterId }) => clusterId).find((id) => id !== '') ?? '',
     leader,
-    term: Math.max(0, ...alive.map(({ term }) => term)),
-    storeIndex: Math.max(0, ...alive.map(({ storeIndex }) => storeIndex)),
+    term: Math.max(0, ...servingStatuses.map(({ term }) => term)),
+    storeIndex: Math.max(0, ...servingStatuses.map(({ storeIndex }) => storeIndex)),
     members: members.map((member) => ({ ...member, learner: learners?.includes(member.id) === true })),
     alarms,
-    ...(expiring > 0 && { warnings: [`tokens that expire soon: ${expiring}. muster token list names them`] }),
+    ...(expiringTokenCount > 0 && {
+      warnings: [`tokens that expire soon: ${expiringTokenCount}. muster token list names them`],
+    }),
   }
 }
 
 function alarmsOf(
-  all: readonly ObservedMember[],
-  alive: readonly Status[],
+  allMembers: readonly ObservedMember[],
+  servingStatuses: readonly Status[],
   leader: string | undefined,
 ): readonly string[] {
-  const members = all.filter(({ state }) => state !== 'notAsked')
+  const members = allMembers.filter(({ state }) => state !== 'notAsked')
   const alarms = members
     .filter(({ problem }) => problem !== '')
     .map(({ id, name, problem }) => `member ${name || id} ${problem}`)
-  if (alive.length === 0) {
+  if (servingStatuses.length === 0) {
     const detail = members.some(({ state }) => state === 'starting') ? 'that was asked serves yet' : 'could be asked'
     return [...alarms, `no member ${detail}, so it is not known whether there is a leader`]
   }
   if (leader === undefined) {
     alarms.push(
-      alive.length === all.length
+      servingStatuses.length === allMembers.length
         ? 'no member knows a leader: writes fail until one is elected'
         : 'no member that was asked knows a leader: writes to these fail until one is elected',
     )
-  } else if (alive.some((status) => status.leader !== leader)) alarms.push('members follow different leaders, or none')
+  } else if (servingStatuses.some((status) => status.leader !== leader))
+    alarms.push('members follow different leaders, or none')
   // `/health` makes a quorum read, so a single member that passes it proves that there is a majority.
   const hasQuorum = members.some(({ healthy, reportedBy }) => healthy && reportedBy === undefined)
-  if (!hasQuorum && alive.length * 2 <= members.length) {
-    alarms.push(`only ${alive.length} of ${members.length} members can be asked: there may be no majority`)
+  if (!hasQuorum && servingStatuses.length * 2 <= members.length) {
+    alarms.push(`only ${servingStatuses.length} of ${members.length} members can be asked: there may be no majority`)
   }
-  if (new Set(alive.map(({ version }) => version)).size > 1) alarms.push('members run different versions')
+  if (new Set(servingStatuses.map(({ version }) => version)).size > 1) alarms.push('members run different versions')
   return alarms
 }
 

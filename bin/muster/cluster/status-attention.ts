@@ -1,28 +1,31 @@
-/** Fetches and formats the "Needs attention" list of `muster status`. */
-import { type Attention, findAttention } from '../../../src/attention/attention.ts'
+/** Fetches and formats the "Needs attention" list of `muster status`: failing services, stopped rollouts and expiring tokens. */
+import { type AttentionReport, buildAttentionReport } from '../../../src/attention/attention.ts'
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ClusterStatusReport, MemberAvailability } from './status-report.ts'
-import { colorize, namesOf, WIDTH, wrapText } from './status-table.ts'
+import { colorize, formatMemberNames, LINE_WIDTH, wrapText } from './status-table.ts'
 
 /**
  * Queries a member that has just responded, so that no time is lost on a member that is down. Prefers a healthy follower, to spare the
  * leader.
  */
-export function fetchAttention(client: ClusterClient, { members, leader }: ClusterStatusReport): Promise<Attention> {
-  const reached = members.filter(({ status, reportedBy }) => status !== undefined && reportedBy === undefined)
+export function fetchAttention(
+  client: ClusterClient,
+  { members, leader }: ClusterStatusReport,
+): Promise<AttentionReport> {
+  const directlyReached = members.filter(({ status, reportedBy }) => status !== undefined && reportedBy === undefined)
   const member =
-    reached.find(({ id, problem }) => problem === '' && id !== leader) ??
-    reached.find(({ healthy }) => healthy) ??
-    reached[0]
+    directlyReached.find(({ id, problem }) => problem === '' && id !== leader) ??
+    directlyReached.find(({ healthy }) => healthy) ??
+    directlyReached[0]
   const endpoint = member?.status?.endpoint
-  return findAttention((target, signal) => client.request('GET', target, { endpoint, signal, attemptsMax: 1 }))
+  return buildAttentionReport((target, signal) => client.request('GET', target, { endpoint, signal, attemptsMax: 1 }))
 }
 
 /** Formats the text that follows the member table and the alarms. */
-export function renderAttention(report: ClusterStatusReport, { items, omitted, unchecked }: Attention): string {
+export function renderAttention(report: ClusterStatusReport, { items, omitted, unchecked }: AttentionReport): string {
   const lines = [...memberAdvice(report)]
   if (items.length > 0) lines.push('', colorize('bold', 'Needs attention:'), ...items.flatMap(formatItem))
   if (omitted > 0)
@@ -39,7 +42,7 @@ export function renderAttention(report: ClusterStatusReport, { items, omitted, u
 function memberAdvice({ members }: ClusterStatusReport): readonly string[] {
   const advise = (states: readonly MemberAvailability[], advice: (names: string) => string): readonly string[] => {
     const affected = members.filter(({ state }) => states.includes(state))
-    return affected.length === 0 ? [] : ['', ...wrapText(advice(namesOf(affected)))]
+    return affected.length === 0 ? [] : ['', ...wrapText(advice(formatMemberNames(affected)))]
   }
   return [
     ...advise(
@@ -67,7 +70,7 @@ function formatItem({ severity, text, steps }: AttentionItem): readonly string[]
     // A command is never wrapped, so that it can be copied.
     ...steps.flatMap(({ text, command }) => {
       const [advice, line] = [`    ${text}:`, printable(commandLine(command))]
-      return advice.length + line.length < WIDTH ? `${advice} ${line}` : [advice, `      ${line}`]
+      return advice.length + line.length < LINE_WIDTH ? `${advice} ${line}` : [advice, `      ${line}`]
     }),
   ]
 }

@@ -10,7 +10,7 @@ import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { AdvertisedUrlFilter } from '../cli/endpoints.ts'
 import { fetchDetails, type Probe, probe, type StartingProbe } from './status-probe.ts'
-import { fetchPeerReports, type PeerReport, type RelayedStatus } from './status-relay.ts'
+import { fetchPeerReports, type RelayedPeerReport, type RelayedStatus } from './status-relay.ts'
 import type { MemberStatusReport } from './status-report.ts'
 
 export type ObservedMember = Omit<MemberStatusReport, 'learner'>
@@ -19,14 +19,14 @@ type MemberObservation = Omit<ObservedMember, keyof Member>
 
 export interface MemberSurvey {
   readonly members: readonly ObservedMember[]
-  /** The responses of the endpoints that the user gave. */
-  readonly given: readonly Status[]
+  /** The statuses that the endpoints given by the user returned. */
+  readonly endpointStatuses: readonly Status[]
 }
 
 interface SurveyEvidence {
   readonly members: readonly Member[]
   readonly probes: readonly Probe[]
-  readonly reports: readonly PeerReport[]
+  readonly reports: readonly RelayedPeerReport[]
   readonly usesAdvertisedUrls: boolean
 }
 
@@ -37,39 +37,41 @@ export async function surveyMembers(
   client: ClusterClient,
   urlFilter: AdvertisedUrlFilter | undefined,
 ): Promise<MemberSurvey> {
-  const given = client.endpoints
-  const listed = await client.members.list().catch((error: unknown) => {
+  const endpointStatuses = client.endpoints
+  const membersOrError = await client.members.list().catch((error: unknown) => {
     if (error instanceof ClientError && !isUnauthorized(error)) return error
     throw error
   })
-  const members = listed instanceof ClientError ? [] : listed
+  const members = membersOrError instanceof ClientError ? [] : membersOrError
   const advertised = members.flatMap(({ clientURLs }) => clientURLs).filter((url) => urlFilter?.allows(url))
   // Advertised URLs come first and so are preferred. A given endpoint may be a proxy that forwards each request to a different member.
-  const probes = await Promise.all([...new Set([...advertised, ...given])].map((url) => probe(client, url)))
+  const probes = await Promise.all([...new Set([...advertised, ...endpointStatuses])].map((url) => probe(client, url)))
   const serving = probes.filter((one) => one.kind === 'serving')
   const starting = probes.filter((one) => one.kind === 'starting')
   // Starting members cannot list the members, but they should still be reported.
-  if (listed instanceof ClientError && starting.length === 0) throw listed
+  if (membersOrError instanceof ClientError && starting.length === 0) throw membersOrError
   for (const { url, error } of probes.filter((one) => one.kind === 'failed')) {
     // A refused login is not evidence about the member's health.
     if (isUnauthorized(error) && (advertised.includes(url) || serving.length === 0)) throw error
   }
 
-  const reached = members.flatMap(({ id }) => serving.find(({ status }) => status.member.id === id)?.status ?? [])
-  const reporters = reached.length === members.length ? [] : reached
-  const [direct, reports] = await Promise.all([
-    Promise.all(reached.map((status) => observeDirectly(client, status, reached))),
+  const reachedStatuses = members.flatMap(
+    ({ id }) => serving.find(({ status }) => status.member.id === id)?.status ?? [],
+  )
+  const reporters = reachedStatuses.length === members.length ? [] : reachedStatuses
+  const [directObservations, reports] = await Promise.all([
+    Promise.all(reachedStatuses.map((status) => observeDirectly(client, status, reachedStatuses))),
     Promise.all(reporters.map((status) => fetchPeerReports(client, status))).then((lists) => lists.flat()),
   ])
   const evidence = { members, probes, reports, usesAdvertisedUrls: urlFilter !== undefined }
   const observed = members.map((member) => {
-    const own = direct.find(({ status }) => status?.member.id === member.id)
-    if (own === undefined) return { ...member, ...observeIndirectly(member, evidence) }
+    const directObservation = directObservations.find(({ status }) => status?.member.id === member.id)
+    if (directObservation === undefined) return { ...member, ...observeIndirectly(member, evidence) }
     // Prefer the relayed lag, because the most advanced member may be reachable only from the reporting member.
-    return { ...member, ...own, lag: relayedOf(member, reports)?.lag ?? own.lag }
+    return { ...member, ...directObservation, lag: findRelayedStatus(member, reports)?.lag ?? directObservation.lag }
   })
-  const unlisted = starting
-    .filter((one) => given.includes(one.url) && !members.some((member) => isSameMember(member, one)))
+  const unlistedStarting = starting
+    .filter((one) => endpointStatuses.includes(one.url) && !members.some((member) => isSameMember(member, one)))
     .map(({ id, name, url, reason }) => ({
       id,
       name: name || url,
@@ -78,29 +80,29 @@ export async function surveyMembers(
       ...startingObservation(reason),
     }))
   return {
-    members: [...observed, ...unlisted],
-    given: given.flatMap((endpoint) => serving.find(({ url }) => url === endpoint)?.status ?? []),
+    members: [...observed, ...unlistedStarting],
+    endpointStatuses: endpointStatuses.flatMap((endpoint) => serving.find(({ url }) => url === endpoint)?.status ?? []),
   }
 }
 
 async function observeDirectly(
   client: ClusterClient,
   status: Status,
-  reached: readonly Status[],
+  reachedStatuses: readonly Status[],
 ): Promise<MemberObservation> {
   const details = await fetchDetails(client, status)
-  const highestIndex = Math.max(...reached.map(({ raftIndex }) => raftIndex))
+  const highestIndex = Math.max(...reachedStatuses.map(({ raftIndex }) => raftIndex))
   const lag = status.raftIndex === 0 ? undefined : highestIndex - status.raftIndex
   return { state: 'serving', status, ...details, lag, problem: problemOf(status, details.healthy) }
 }
 
-/** Determines the state of a member that served none of our requests. */
+/** Determines the state of a member that did not serve our requests, from failed probes and from the reports of other members. */
 function observeIndirectly(member: Member, evidence: SurveyEvidence): MemberObservation {
   const { members, probes, reports, usesAdvertisedUrls } = evidence
-  const relayed = relayedOf(member, reports)
+  const relayed = findRelayedStatus(member, reports)
   const starting = probes.find((one): one is StartingProbe => one.kind === 'starting' && isSameMember(member, one))
-  // A starting process does not report its cluster. If the member told its peers that it is serving, the starting process is a different
-  // one.
+  // A starting process does not report its cluster. If the member itself reports to its peers that it is serving, the starting process
+  // belongs to another cluster.
   if (starting !== undefined && relayed?.starting !== null) return startingObservation(starting.reason)
   const connectError = usesAdvertisedUrls ? connectErrorOf(member, probes) : undefined
   if (relayed !== undefined) return { ...relayedObservation(relayed), reportedBy: relayed.reporter, connectError }
@@ -110,18 +112,18 @@ function observeIndirectly(member: Member, evidence: SurveyEvidence): MemberObse
   const report = failedReports.find(({ hasLeader }) => hasLeader) ?? failedReports[0]
   if (report === undefined && !usesAdvertisedUrls)
     return { state: 'notAsked', healthy: false, problem: 'was not asked' }
-  const fromHere = connectError === undefined ? [] : [`From here: ${connectError}`]
+  const localErrorLines = connectError === undefined ? [] : [`From here: ${connectError}`]
   if (report === undefined) {
-    const problem = ['cannot be asked, and no other member reports on it', ...fromHere].join('. ')
+    const problem = ['cannot be asked, and no other member reports on it', ...localErrorLines].join('. ')
     return { state: 'unreachable', healthy: false, connectError, problem }
   }
   const reporter = members.find(({ id }) => id === report.reporter)?.name || report.reporter
   const summary = report.hasLeader ? 'is down, or cut off from the cluster' : 'cannot be asked'
-  const problem = [summary, `From ${reporter}: ${report.error || 'no response'}`, ...fromHere].join('. ')
+  const problem = [summary, `From ${reporter}: ${report.error || 'no response'}`, ...localErrorLines].join('. ')
   return { state: report.hasLeader ? 'down' : 'unreachable', healthy: false, connectError, problem }
 }
 
-function relayedOf(member: Member, reports: readonly PeerReport[]): RelayedStatus | undefined {
+function findRelayedStatus(member: Member, reports: readonly RelayedPeerReport[]): RelayedStatus | undefined {
   return reports.find((one): one is RelayedStatus => one.kind === 'answered' && one.id === member.id)
 }
 
@@ -143,9 +145,9 @@ function isSameMember(member: Member, { id, name, url }: StartingProbe): boolean
 
 function connectErrorOf({ clientURLs }: Member, probes: readonly Probe[]): string {
   if (clientURLs.length === 0) return 'it publishes no client URL'
-  const tried = probes.findLast(({ url }) => clientURLs.includes(url))
-  if (tried === undefined) return `it publishes ${clientURLs.join(', ')}, and the endpoints given are https`
-  return tried.kind === 'failed' ? tried.error.message : `another member answers at ${tried.url}`
+  const lastProbe = probes.findLast(({ url }) => clientURLs.includes(url))
+  if (lastProbe === undefined) return `it publishes ${clientURLs.join(', ')}, and the endpoints given are https`
+  return lastProbe.kind === 'failed' ? lastProbe.error.message : `another member answers at ${lastProbe.url}`
 }
 
 function problemOf({ alarms }: Status, healthy: boolean): string {

@@ -73,9 +73,9 @@ export async function fetchDetails(client: ClusterClient, { endpoint, dataBytes 
   const isProxy = /^etcd_proxy_requests_total/m.test(metrics)
   return {
     healthy: /"health":\s*"?true"?/.test(health ?? ''),
-    memoryBytes: isProxy ? undefined : metric(metrics, 'process_resident_memory_bytes'),
-    storageBytes: dataBytes ?? metric(metrics, 'etcd_mvcc_db_total_size_in_bytes'),
-    tokensExpiring: metric(metrics, 'muster_tokens_expiring'),
+    memoryBytes: isProxy ? undefined : gaugeOf(metrics, 'process_resident_memory_bytes'),
+    storageBytes: dataBytes ?? gaugeOf(metrics, 'etcd_mvcc_db_total_size_in_bytes'),
+    tokensExpiring: gaugeOf(metrics, 'muster_tokens_expiring'),
     clients,
   }
 }
@@ -110,7 +110,7 @@ async function getText(
   }
 }
 
-function metric(text: string, name: string): number | undefined {
+function gaugeOf(text: string, name: string): number | undefined {
   const value = parseMetric(text, name)[0]?.value
   return Number.isNaN(value) ? undefined : value
 }

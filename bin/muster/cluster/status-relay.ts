@@ -5,7 +5,7 @@ import { getJson } from './status-probe.ts'
 
 /**
  * The fields that we read in addition to those of a status. `asked` is the id of the reporting member. `answers` is `now` for a member that
- * has just responded to it, and `silent` for a member that has not.
+ * has just responded to it, and `silent` for a member that has not. The field `now` holds a member's current metrics.
  */
 interface ClusterJson {
   readonly asked?: string
@@ -22,7 +22,7 @@ interface ClusterJson {
   }[]
 }
 
-/** The status of a member that responded to the reporting member over the peer port. */
+/** The status of a member that responded to the reporting member over the peer port. `reporter` is the id of the reporting member. */
 export interface RelayedStatus {
   readonly kind: 'answered'
   readonly id: string
@@ -45,25 +45,28 @@ export interface NoResponseReport {
   readonly error: string
 }
 
-export type PeerReport = RelayedStatus | NoResponseReport
+export type RelayedPeerReport = RelayedStatus | NoResponseReport
 
 /** Returns an empty list if the server refuses the request or, like etcd, has no such route. */
-export async function fetchPeerReports(client: ClusterClient, from: Status): Promise<readonly PeerReport[]> {
+export async function fetchPeerReports(
+  client: ClusterClient,
+  reporterStatus: Status,
+): Promise<readonly RelayedPeerReport[]> {
   const {
     asked: reporterId,
     leader,
     members,
-  } = (await getJson<ClusterJson>(client, from.endpoint, '/muster/v1/cluster')) ?? {}
+  } = (await getJson<ClusterJson>(client, reporterStatus.endpoint, '/muster/v1/cluster')) ?? {}
   if (typeof reporterId !== 'string' || !Array.isArray(members)) return []
-  const listed: NonNullable<ClusterJson['members']> = members
-  const highestIndex = Math.max(0, ...listed.map(({ raftIndex }) => raftIndex ?? 0))
-  return listed.flatMap((member): readonly PeerReport[] => {
+  const listedMembers: NonNullable<ClusterJson['members']> = members
+  const highestIndex = Math.max(0, ...listedMembers.map(({ raftIndex }) => raftIndex ?? 0))
+  return listedMembers.flatMap((member): readonly RelayedPeerReport[] => {
     const { id, name, answers, problem, starting, alarms = [], now } = member
     // The other fields of an unresponsive member come from its last response and may be outdated.
     if (answers === 'silent')
       return [{ kind: 'silent', id, reporter: reporterId, hasLeader: Boolean(leader), error: problem ?? '' }]
     if (answers !== 'now') return []
-    const { clusterId, founding, learners, endpoint } = from
+    const { clusterId, founding, learners, endpoint } = reporterStatus
     const status = parseStatus({ ...member, member: { id, name }, clusterId, founding, learners }, endpoint)
     // The same rule as `/health`, but without the quorum read. A member whose quorum reads fail raises an alarm within seconds.
     const healthy = status.leader !== undefined && alarms.every(({ isWarning }) => isWarning === true)

@@ -3,15 +3,18 @@ import type { Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 
 /** Queries the endpoints and returns at most one alarm. Endpoints that do not respond are reported elsewhere. */
-export async function checkForSplit(client: ClusterClient, endpoints: readonly string[]): Promise<readonly string[]> {
+export async function checkForSplitCluster(
+  client: ClusterClient,
+  endpoints: readonly string[],
+): Promise<readonly string[]> {
   const results = await Promise.allSettled(
     [...new Set(endpoints)].map((endpoint) => client.status({ endpoint, attemptsMax: 1 })),
   )
-  return splitAlarms(results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])))
+  return splitClusterAlarms(results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])))
 }
 
 /** Returns an alarm if the statuses come from different clusters. */
-export function splitAlarms(statuses: readonly Status[]): readonly string[] {
+export function splitClusterAlarms(statuses: readonly Status[]): readonly string[] {
   const distinct = statuses.filter((one, at) =>
     statuses.slice(0, at).every((earlier) => areDifferentClusters(one, earlier)),
   )
@@ -24,7 +27,8 @@ export function splitAlarms(statuses: readonly Status[]): readonly string[] {
 
 function areDifferentClusters(one: Status, other: Status): boolean {
   const differ = (a = '', b = ''): boolean => a !== '' && b !== '' && a !== b
-  // Clusters migrated from etcd have no incarnation id. Two names under one member id still reveal the split.
+  // `founding` is the incarnation id: a random id that a cluster gets when it is bootstrapped. Clusters migrated from etcd have none, but
+  // two names under one member id still reveal the split.
   const hasNameConflict = one.member.id === other.member.id && differ(one.member.name, other.member.name)
   return hasNameConflict || differ(one.clusterId, other.clusterId) || differ(one.founding, other.founding)
 }

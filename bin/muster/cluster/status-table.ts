@@ -7,7 +7,7 @@ import { printable } from '../../../src/platform/printable.ts'
 import { formatCount } from '../cli/progress.ts'
 import type { ClusterStatusReport, MemberStatusReport } from './status-report.ts'
 
-export const WIDTH = 80
+export const LINE_WIDTH = 80
 const GAP = '  '
 const NAME_CHARS_MIN = 6
 const HEADERS = ['NAME', 'ID', 'ROLE', 'RAFT', 'STORE', 'LAG', 'MEMORY', 'DISK'] as const
@@ -20,8 +20,8 @@ export function renderStatus(report: ClusterStatusReport): string {
   const widths = HEADERS.map((header, at) =>
     Math.max(header.length, ...rows.map((cells) => (cells[at] as string).length)),
   )
-  const others = widths.slice(1).reduce((sum, width) => sum + GAP.length + width, 0)
-  widths[0] = Math.max(NAME_CHARS_MIN, Math.min(widths[0] as number, WIDTH - others))
+  const otherColumnsWidth = widths.slice(1).reduce((sum, width) => sum + GAP.length + width, 0)
+  widths[0] = Math.max(NAME_CHARS_MIN, Math.min(widths[0] as number, LINE_WIDTH - otherColumnsWidth))
   const lines = [headline(report), '', colorize('bold', formatRow(HEADERS, widths))]
   rows.forEach((cells, at) => {
     const { problem, state, id } = report.members[at] as MemberStatusReport
@@ -37,7 +37,7 @@ export function renderStatus(report: ClusterStatusReport): string {
   if (report.alarms.length > 0) lines.push('')
   for (const alarm of report.alarms)
     lines.push(...wrapText(`! ${printable(alarm)}`).map((line) => colorize('red', line)))
-  lines.push(...noteOnRelayed(report))
+  lines.push(...unreachableMembersNote(report))
   return lines.map((line) => `${line}\n`).join('')
 }
 
@@ -45,18 +45,20 @@ export function renderStatus(report: ClusterStatusReport): string {
  * Lists running members that cannot be reached from this machine. The cluster is not at fault, but local clients cannot use these members
  * either.
  */
-function noteOnRelayed({ members }: ClusterStatusReport): readonly string[] {
+function unreachableMembersNote({ members }: ClusterStatusReport): readonly string[] {
   const relayed = members.filter(({ state, connectError }) => state === 'serving' && connectError !== undefined)
   if (relayed.length === 0) return []
   const reporters = members.filter(({ id }) => relayed.some(({ reportedBy }) => reportedBy === id))
   return [
     '',
-    ...wrapText(`Running, as reported by ${namesOf(reporters)}, but not reachable from here:`),
-    ...relayed.flatMap((member) => wrapText(`- ${namesOf([member])}: ${printable(member.connectError ?? '')}`)),
+    ...wrapText(`Running, as reported by ${formatMemberNames(reporters)}, but not reachable from here:`),
+    ...relayed.flatMap((member) =>
+      wrapText(`- ${formatMemberNames([member])}: ${printable(member.connectError ?? '')}`),
+    ),
   ]
 }
 
-export function namesOf(members: readonly Pick<MemberStatusReport, 'id' | 'name'>[]): string {
+export function formatMemberNames(members: readonly Pick<MemberStatusReport, 'id' | 'name'>[]): string {
   return printable(members.map(({ id, name }) => name || id).join(', '))
 }
 
@@ -74,8 +76,8 @@ function headline({ clusterId, members, leader, term, storeIndex, healthy }: Clu
 
 function cellsOf(member: MemberStatusReport): readonly string[] {
   const { id, name, state, status, healthy, learner, lag, memoryBytes, storageBytes } = member
-  const unknown = state === 'notAsked' ? 'not asked' : state
-  const role = status === undefined ? unknown : !healthy ? 'unhealthy' : learner ? 'learner' : status.role
+  const stateText = state === 'notAsked' ? 'not asked' : state
+  const role = status === undefined ? stateText : !healthy ? 'unhealthy' : learner ? 'learner' : status.role
   return [
     name === '' ? '(unstarted)' : printable(name),
     id === '' ? '-' : printable(id),
@@ -106,7 +108,7 @@ export function wrapText(text: string): readonly string[] {
   const lines: string[] = []
   let line = ''
   for (const word of text.split(' ')) {
-    if (line !== '' && line.length + 1 + word.length > WIDTH) {
+    if (line !== '' && line.length + 1 + word.length > LINE_WIDTH) {
       lines.push(line)
       line = `  ${word}`
     } else line = line === '' ? word : `${line} ${word}`

@@ -13,10 +13,10 @@ import type { Command } from 'commander'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
-import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions } from '../cli/connection.ts'
 import { AdvertisedUrlFilter } from '../cli/endpoints.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
-import { examples } from '../etcdctl/command.ts'
+import { formatExamples } from '../etcdctl/command.ts'
 import { buildReport } from './status-alarms.ts'
 import { fetchAttention, renderAttention } from './status-attention.ts'
 import { renderClients } from './status-clients.ts'
@@ -47,7 +47,7 @@ and "unreachable" if they cannot tell. A member that is "starting" runs, but doe
 and the exit status are about the members alone.
 
 Exit status: 0 healthy; 5 unhealthy (the lines below the table say why); 2 no member answers; 1 any other error.
-${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
+${formatExamples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
 
 export function addStatus(program: Command): void {
   const command = program
@@ -65,7 +65,7 @@ async function run(flags: StatusFlags): Promise<number> {
   try {
     const options = {
       timeoutMs: TIMEOUT_MS_DEFAULT,
-      ...(await connectionOf(flags)),
+      ...(await resolveClientOptions(flags)),
       // Suppress the client's warnings. The report already names the URLs that lead to another cluster.
       logger: { debug: () => {}, warn: () => {} },
       syncMs: 0,

@@ -4,14 +4,14 @@
  */
 import process from 'node:process'
 import { Argument, type Command, type Option } from 'commander'
-import { examples } from '../etcdctl/command.ts'
-import { type CompletedCommand, type CompletedOption, SCRIPTS } from './scripts.ts'
+import { formatExamples } from '../etcdctl/command.ts'
+import { type CompletionCommand, type CompletionOption, SCRIPT_GENERATORS } from './scripts.ts'
 
 const HELP = `
 Bash:  source <(muster completion bash)                       in ~/.bashrc
 Zsh:   muster completion zsh >"\${fpath[1]}/_muster"            once, then restart zsh
 Fish:  muster completion fish >~/.config/fish/completions/muster.fish
-${examples('completion bash', 'completion bash etcdctl')}
+${formatExamples('completion bash', 'completion bash etcdctl')}
 The second one is for alias etcdctl=muster.`
 
 /** @param loadFullProgram Returns a program with all commands loaded, which the scripts are generated from. */
@@ -19,11 +19,11 @@ export function addCompletion(program: Command, loadFullProgram: () => Promise<C
   program
     .command('completion')
     .description('print a completion script for bash, zsh or fish')
-    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(Object.keys(SCRIPTS)))
+    .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(Object.keys(SCRIPT_GENERATORS)))
     .argument('[name]', 'the name under which the tool is called', parseProgramName, 'muster')
     .addHelpText('after', HELP)
-    .action(async (shell: keyof typeof SCRIPTS, name: string) => {
-      process.stdout.write(SCRIPTS[shell](completedCommands(await loadFullProgram()), name))
+    .action(async (shell: keyof typeof SCRIPT_GENERATORS, name: string) => {
+      process.stdout.write(SCRIPT_GENERATORS[shell](collectCommands(await loadFullProgram()), name))
     })
 }
 
@@ -33,12 +33,12 @@ function parseProgramName(text: string): string {
 }
 
 /** Lists the program itself and all its commands, recursively. */
-function completedCommands(program: Command): readonly CompletedCommand[] {
-  const shared = visibleOptions(program)
-  const found: CompletedCommand[] = []
+function collectCommands(program: Command): readonly CompletionCommand[] {
+  const globalOptions = visibleOptions(program)
+  const found: CompletionCommand[] = []
   const visit = (command: Command, path: string): void => {
-    const own = command === program ? [] : visibleOptions(command)
-    const names = new Set(own.flatMap(({ names: ownNames }) => ownNames))
+    const commandOptions = command === program ? [] : visibleOptions(command)
+    const names = new Set(commandOptions.flatMap(({ names: ownNames }) => ownNames))
     found.push({
       path,
       description: command.description(),
@@ -47,8 +47,8 @@ function completedCommands(program: Command): readonly CompletedCommand[] {
         description: subcommand.description(),
       })),
       options: [
-        ...own,
-        ...shared.filter(({ names: globalNames }) => !globalNames.some((name) => names.has(name))),
+        ...commandOptions,
+        ...globalOptions.filter(({ names: globalNames }) => !globalNames.some((name) => names.has(name))),
         HELP_OPTION,
       ],
     })
@@ -59,22 +59,27 @@ function completedCommands(program: Command): readonly CompletedCommand[] {
   return found
 }
 
-const HELP_OPTION: CompletedOption = { names: ['-h', '--help'], description: 'show help', value: 'none', formats: '' }
+const HELP_OPTION: CompletionOption = {
+  names: ['-h', '--help'],
+  description: 'show help',
+  valueKind: 'none',
+  formats: '',
+}
 
-function visibleOptions(command: Command): readonly CompletedOption[] {
+function visibleOptions(command: Command): readonly CompletionOption[] {
   return command.options.filter(({ hidden }) => !hidden).map(optionOf)
 }
 
-function optionOf(option: Option): CompletedOption {
+function optionOf(option: Option): CompletionOption {
   const names = [option.short, option.long].filter((name) => name !== undefined)
   const value = valueOfOption(option)
   const { description } = option
   // The option's description lists the formats, as in "table, json or env (default: table)".
   const formats = value === 'format' ? description.replace(/ \(.*/, '').replace(/,| or/g, '') : ''
-  return { names, description, value, formats }
+  return { names, description, valueKind: value, formats }
 }
 
-function valueOfOption({ flags, required, optional, long }: Option): CompletedOption['value'] {
+function valueOfOption({ flags, required, optional, long }: Option): CompletionOption['valueKind'] {
   if (!required && !optional) return 'none'
   if (/<(FILE|DIR|PATH)>/.test(flags) && long !== '--path') return 'file'
   return long === '--output' ? 'format' : 'any'

@@ -3,32 +3,32 @@
  */
 
 /** One command, or the program itself, which has an empty path. */
-export interface CompletedCommand {
+export interface CompletionCommand {
   /** For example `member list`. */
   readonly path: string
   readonly description: string
-  readonly commands: readonly CompletedSubcommand[]
-  readonly options: readonly CompletedOption[]
+  readonly commands: readonly CompletionSubcommand[]
+  readonly options: readonly CompletionOption[]
 }
 
-export interface CompletedSubcommand {
+export interface CompletionSubcommand {
   readonly name: string
   readonly description: string
 }
 
-export interface CompletedOption {
+export interface CompletionOption {
   /** The names with their dashes. The short name comes first. */
   readonly names: readonly string[]
   readonly description: string
-  readonly value: 'none' | 'any' | 'file' | 'format'
-  /** The accepted formats, separated by spaces. Empty unless `value` is `format`. */
+  readonly valueKind: 'none' | 'any' | 'file' | 'format'
+  /** The accepted formats, separated by spaces. Empty unless `valueKind` is `format`. */
   readonly formats: string
 }
 
 /** The script generator for each shell. Its `name` argument is the name under which the CLI is invoked. */
-export const SCRIPTS = { bash, zsh, fish } as const
+export const SCRIPT_GENERATORS = { bash, zsh, fish } as const
 
-function bash(commands: readonly CompletedCommand[], name: string): string {
+function bash(commands: readonly CompletionCommand[], name: string): string {
   const functionName = `_${name.replace(/\W/g, '_')}_complete`
   const cases = commands.map(({ path, commands: subcommands, options }) => {
     const words = [...subcommands.map((command) => command.name), ...longNames(options)].join(' ')
@@ -71,7 +71,7 @@ complete -o default -F ${functionName} ${name}
 `
 }
 
-function zsh(commands: readonly CompletedCommand[], name: string): string {
+function zsh(commands: readonly CompletionCommand[], name: string): string {
   const functionName = `_${name.replace(/\W/g, '_')}`
   const cases = commands.map(({ path, commands: subcommands, options }) => {
     const words = subcommands.map((command) => shellQuote(`${command.name}:${command.description}`)).join(' ')
@@ -109,25 +109,25 @@ if [[ $funcstack[1] == ${functionName} ]]; then ${functionName} "$@"; else compd
 `
 }
 
-function zshSpec(flag: string, { description, value, formats }: CompletedOption): string {
+function zshSpec(flag: string, { description, valueKind, formats }: CompletionOption): string {
   const text = description.replace(/[[\]:]/g, (char) => `\\${char}`)
-  const argument = { none: '', any: ':value: ', file: ':file:_files', format: `:format:(${formats})` }[value]
+  const argument = { none: '', any: ':value: ', file: ':file:_files', format: `:format:(${formats})` }[valueKind]
   return `${flag}[${text}]${argument}`
 }
 
-function fish(commands: readonly CompletedCommand[], name: string): string {
+function fish(commands: readonly CompletionCommand[], name: string): string {
   const lines = commands.flatMap(({ path, commands: subcommands, options }) => {
-    const when = path === '' ? '__fish_use_subcommand' : path.split(' ').map(fishSeenCondition).join('; and ')
-    const inGroup =
+    const condition = path === '' ? '__fish_use_subcommand' : path.split(' ').map(fishSeenCondition).join('; and ')
+    const subcommandCondition =
       path === ''
-        ? when
-        : `${when}; and not __fish_seen_subcommand_from ${subcommands.map((one) => one.name).join(' ')}`
+        ? condition
+        : `${condition}; and not __fish_seen_subcommand_from ${subcommands.map((one) => one.name).join(' ')}`
     return [
       ...subcommands.map(
         (command) =>
-          `complete -c ${name} -f -n ${shellQuote(inGroup)} -a ${command.name} -d ${shellQuote(command.description)}`,
+          `complete -c ${name} -f -n ${shellQuote(subcommandCondition)} -a ${command.name} -d ${shellQuote(command.description)}`,
       ),
-      ...options.map((option) => `complete -c ${name} -n ${shellQuote(when)} ${fishOption(option)}`),
+      ...options.map((option) => `complete -c ${name} -n ${shellQuote(condition)} ${fishOption(option)}`),
     ]
   })
   return `# Completes ${name} in fish. Made by: muster completion fish\n${lines.join('\n')}\n`
@@ -137,34 +137,34 @@ function fishSeenCondition(word: string): string {
   return `__fish_seen_subcommand_from ${word}`
 }
 
-function fishOption({ names, description, value, formats }: CompletedOption): string {
+function fishOption({ names, description, valueKind, formats }: CompletionOption): string {
   const flags = names.map((name) => (name.startsWith('--') ? `-l ${name.slice(2)}` : `-s ${name.slice(1)}`)).join(' ')
-  const argument = { none: '', any: ' -x', file: ' -r -F', format: ` -x -a ${shellQuote(formats)}` }[value]
+  const argument = { none: '', any: ' -x', file: ' -r -F', format: ` -x -a ${shellQuote(formats)}` }[valueKind]
   return `${flags}${argument} -d ${shellQuote(description)}`
 }
 
 /** The bash `case` branches that complete each command's output formats. */
-function formatCases(commands: readonly CompletedCommand[]): readonly string[] {
+function formatCases(commands: readonly CompletionCommand[]): readonly string[] {
   return commands.flatMap(({ path, options }) => {
-    const formats = options.find(({ value }) => value === 'format')?.formats
+    const formats = options.find(({ valueKind }) => valueKind === 'format')?.formats
     if (formats === undefined) return []
     return [`      ${shellQuote(path)}) COMPREPLY=($(compgen -W ${shellQuote(formats)} -- "$current")); return ;;`]
   })
 }
 
 /** Returns all names of the options that take a value. */
-function namesOfValueOptions(commands: readonly CompletedCommand[]): readonly string[] {
-  const valueOptions = commands.flatMap(({ options }) => options.filter(({ value }) => value !== 'none'))
+function namesOfValueOptions(commands: readonly CompletionCommand[]): readonly string[] {
+  const valueOptions = commands.flatMap(({ options }) => options.filter(({ valueKind }) => valueKind !== 'none'))
   return [...new Set(valueOptions.flatMap(({ names }) => names))]
 }
 
-function longNames(options: readonly CompletedOption[]): readonly string[] {
+function longNames(options: readonly CompletionOption[]): readonly string[] {
   return options.map(({ names }) => names.at(-1) as string)
 }
 
 /** Returns the names of the options that take a file. `--output` takes one only in `export`. */
-function filePatterns(commands: readonly CompletedCommand[]): readonly string[] {
-  const files = commands.flatMap(({ options }) => options.filter(({ value }) => value === 'file'))
+function filePatterns(commands: readonly CompletionCommand[]): readonly string[] {
+  const files = commands.flatMap(({ options }) => options.filter(({ valueKind }) => valueKind === 'file'))
   return [...new Set(files.flatMap(({ names }) => names))]
 }
 

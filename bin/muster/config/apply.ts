@@ -1,7 +1,8 @@
 /**
  * `muster apply`: writes a configuration file to the store in one transaction.
  *
- * This file has the flags, the confirmation prompt and the exit status. Comparing and writing are in `src/agents/apply/`.
+ * This file has the flags, the confirmation prompt and the exit status. Comparing and writing are in `src/agents/apply/`. The "shape" of a
+ * document is what plain keys cannot express: its lists, order and types. It is stored in separate keys.
  */
 
 import { basename } from 'node:path'
@@ -15,7 +16,15 @@ import { keyPath } from '../cli/connection.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
 import { addWaitOptions, RolloutWait, type RolloutWaitFlags } from './rollout-wait.ts'
-import { confirm, historyCommand, isInteractive, pluralize, printLines, ROLLOUT_FAILED, withClient } from './shared.ts'
+import {
+  confirm,
+  EXIT_ROLLOUT_FAILED,
+  historyCommand,
+  isInteractive,
+  pluralize,
+  printLines,
+  withClient,
+} from './shared.ts'
 import { addValuesOptions } from './values-option.ts'
 
 interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'documents'>, RolloutWaitFlags {
@@ -26,8 +35,8 @@ interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'document
 }
 
 /**
- * The keys that a rollout group follows may change constantly. After this many conflicts, the change is written without guarding against
- * concurrent rollouts.
+ * A rollout group is a set of program instances that get a change one after another. The keys that it follows may change constantly, so
+ * after this many conflicts the change is written without guarding against concurrent rollouts.
  */
 const CONFLICTS_MAX = 5
 
@@ -86,16 +95,16 @@ async function run(client: ClusterClient, files: readonly string[], flags: Apply
   const prune = flags.prune === true
   if (prune && flags.prefix === undefined)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', '--prune needs --prefix, which says where to prune')
-  const wait = new RolloutWait(client, flags)
+  const rolloutWait = new RolloutWait(client, flags)
   for (let conflicts = 0; ; conflicts += 1) {
     let comparison = await compare(client, wanted, prune)
-    if (wait.isEnabled && flags.dryRun !== true) {
-      const guards = await wait.waitBeforeWrite(comparison)
-      if (guards === undefined) return ROLLOUT_FAILED
+    if (rolloutWait.isEnabled && flags.dryRun !== true) {
+      const guards = await rolloutWait.waitBeforeWrite(comparison)
+      if (guards === undefined) return EXIT_ROLLOUT_FAILED
       comparison = { ...(await compare(client, wanted, prune)), guards: conflicts < CONFLICTS_MAX ? guards : [] }
     }
     try {
-      return await write(client, comparison, files, flags, wait)
+      return await confirmAndWrite(client, comparison, files, flags, rolloutWait)
     } catch (error) {
       if (!(error instanceof GuardFailedError)) throw error
       printLines(['Another change came first. Comparing again.'])
@@ -103,27 +112,28 @@ async function run(client: ClusterClient, files: readonly string[], flags: Apply
   }
 }
 
-async function write(
+async function confirmAndWrite(
   client: Keys,
   comparison: Comparison,
   files: readonly string[],
   flags: ApplyFlags,
-  wait: RolloutWait,
+  rolloutWait: RolloutWait,
 ): Promise<number> {
-  const { prefix } = comparison.wanted
-  const { differences, emptied, extraCount, lacksOnlyShape } = comparison.plan
+  const { prefix } = comparison.desired
+  const { differences, emptiedDirs, storeOnlyCount, lacksOnlyShape } = comparison.plan
   const note = flags.note ?? ['apply', ...files.filter((file) => file !== '-').map((file) => basename(file))].join(' ')
-  const isSame = differences.length === 0 || lacksOnlyShape
-  if (!isSame) printLines(differenceLines(differences, flags.values))
-  if (extraCount > 0) printLines([`Only in the store: ${pluralize(extraCount, 'key')}. --prune removes such keys.`])
-  if (isSame) {
+  const isUnchanged = differences.length === 0 || lacksOnlyShape
+  if (!isUnchanged) printLines(differenceLines(differences, flags.values))
+  if (storeOnlyCount > 0)
+    printLines([`Only in the store: ${pluralize(storeOnlyCount, 'key')}. --prune removes such keys.`])
+  if (isUnchanged) {
     printLines([`Nothing to change in ${prefix}.`])
     if (flags.dryRun === true) return EXIT.done
     if ((await apply(client, comparison, note, printNotice)) !== undefined) {
       if (differences.length > 0) printLines(['Recorded its lists, order and types.'])
-      if (emptied.length > 0) printLines(['Removed its empty directories.'])
+      if (emptiedDirs.length > 0) printLines(['Removed its empty directories.'])
     }
-    return wait.waitAfterWrite(comparison, undefined)
+    return rolloutWait.waitAfterWrite(comparison, undefined)
   }
   const summary = `${pluralize(differences.length, 'change')} to ${prefix}`
   if (flags.dryRun === true) {
@@ -136,5 +146,5 @@ async function write(
   printLines([
     `Made ${summary}. ${result === undefined ? `For its index, see ${historyCommand(prefix)}` : `To take that back: muster revert ${result.index}`}`,
   ])
-  return wait.waitAfterWrite(comparison, result)
+  return rolloutWait.waitAfterWrite(comparison, result)
 }

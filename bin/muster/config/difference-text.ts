@@ -24,8 +24,9 @@ const DIFF_LIMITS = { maxEditLength: 1000, timeout: 1000 } as const
 const COMPARED_CHARS_MAX = 1024 * 1024
 
 /**
- * Formats the differences of one change. Shape keys (lists, order and types) are mentioned only if nothing else changes. @param showsValues
- * False for a log that must not contain secrets.
+ * Formats the differences of one change. Shape keys, which store a document's lists, order and types, are mentioned only if nothing else
+ * changes.
+ * @param showsValues False for a log that must not contain secrets.
  */
 export function differenceLines(differences: readonly KeyDifference[], showsValues: boolean): readonly string[] {
   const keyDifferences = differences.filter(({ key }) => !isShapeKey(key))
@@ -84,8 +85,8 @@ function diffLines(before: string, after: string): readonly string[] {
     return [...before.split('\n').map((line) => `-${line}`), ...after.split('\n').map((line) => `+${line}`)]
   const lines = hunks.flatMap((hunk, at) => (at === 0 ? hunk.lines : ['…', ...hunk.lines]))
   // Keep the "No newline at end of file" marker only if the final line feed has changed.
-  const isEndSame = before === '' || after === '' || before.endsWith('\n') === after.endsWith('\n')
-  return isEndSame ? lines.filter((line) => !line.startsWith('\\')) : lines
+  const hasSameFinalNewline = before === '' || after === '' || before.endsWith('\n') === after.endsWith('\n')
+  return hasSameFinalNewline ? lines.filter((line) => !line.startsWith('\\')) : lines
 }
 
 /** Shortens unchanged lines. Where one long line replaces another, their common parts are elided. */
@@ -97,11 +98,11 @@ function elideUnchanged(all: readonly string[]): readonly string[] {
     const parts =
       isPair && line.length > LINE_CHARS_MAX ? diffChars(line.slice(1), next.slice(1), DIFF_LIMITS) : undefined
     if (parts === undefined) continue
-    const side = (other: 'added' | 'removed'): string =>
+    const joinWithout = (omittedKind: 'added' | 'removed'): string =>
       parts
-        .map((part) => (part[other] ? '' : part.added || part.removed ? part.value : elideMiddle(part.value)))
+        .map((part) => (part[omittedKind] ? '' : part.added || part.removed ? part.value : elideMiddle(part.value)))
         .join('')
-    lines.splice(at, 2, `-${side('added')}`, `+${side('removed')}`)
+    lines.splice(at, 2, `-${joinWithout('added')}`, `+${joinWithout('removed')}`)
   }
   return lines
 }

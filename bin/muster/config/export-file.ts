@@ -28,15 +28,15 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
   return withClient(command, async (client) => {
     const reader: KeyReader = { get: (path, options) => client.get(path, { ...options, quorum: !local }) }
     const stored = await readStoredDocument(reader, prefix, { keysMax: STORED_KEYS_MAX })
-    if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
+    if (stored.root === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
     requireDirectory(prefix, stored)
     const document = documentOf(prefix, stored)
     const text = writeDocument(prefix, document, format)
     if (isStandardOutput(output)) write(text)
     else if (isStream(output)) await writeFile(output, text)
     else await save(output, text, document.children.length === 0)
-    const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
-    if (expiring > 0) printNotice(`left out: ${pluralize(expiring, 'key')} with a TTL`)
+    const ttlKeyCount = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
+    if (ttlKeyCount > 0) printNotice(`left out: ${pluralize(ttlKeyCount, 'key')} with a TTL`)
     if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
       printNotice('TOML has no null: such values are written as text')
     const invalidVariable = format === 'env' ? document.children.find(({ name }) => !SHELL_NAME.test(name)) : undefined
@@ -47,16 +47,16 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
 }
 
 /**
- * Keeps the previous file if the new export is empty. These formats do not record the cluster, so an empty document is the only sign that
- * keys may have been lost.
+ * If the new export is empty, the previous file is kept as a "former copy", named `NAME.former.EXTENSION`. These formats do not record the
+ * cluster, so an empty document is the only sign that keys may have been lost.
  */
 async function save(file: string, text: string, isEmpty: boolean): Promise<void> {
   await using draft = await DraftFile.open(file)
   await draft.file.writeFile(text)
-  const former = await commitCopy(draft, async (path) =>
+  const formerCopy = await commitCopy(draft, async (path) =>
     isEmpty && !(await fileEquals(path, text)) ? 'the new export has no keys' : undefined,
   )
-  if (former !== undefined) printNotice(formerCopyText(former))
+  if (formerCopy !== undefined) printNotice(formerCopyText(formerCopy))
 }
 
 async function fileEquals(path: string, text: string): Promise<boolean> {

@@ -1,9 +1,12 @@
-/** Validates the name of a rollout group. The name becomes a directory, which must not be hidden in listings. */
+/**
+ * Validates the name of a rollout group: a set of program instances that get a configuration change one after another. The name becomes a
+ * directory, so it must not begin with `_`, which would hide it in listings.
+ */
 import { InvalidArgumentError } from 'commander'
 
 const GROUP_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
 
-export function groupName(text: string): string {
+export function parseGroupName(text: string): string {
   if (GROUP_NAME.test(text)) return text
   throw new InvalidArgumentError(
     'expected up to 100 letters, digits, dots, dashes and _, beginning with a letter or digit',
@@ -12,12 +15,12 @@ export function groupName(text: string): string {
 
 /** Returns the rollout group that `muster service add` grants the service access to. */
 export function groupOfService(name: string): string {
-  const group = serviceUser(name)
+  const group = serviceUsername(name)
   if (GROUP_NAME.test(group)) return group
   throw new Error(`"${name}" cannot be the name of a rollout group: give one with --group`)
 }
 
 /** Returns the name of a service's user and of its rollout group. Neither may contain a slash. */
-export function serviceUser(name: string): string {
+export function serviceUsername(name: string): string {
   return name.replaceAll('/', '.')
 }

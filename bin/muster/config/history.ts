@@ -1,7 +1,8 @@
 /**
  * `muster history` shows who changed which keys and when. `muster revert` undoes a change.
  *
- * This file has their flags and output. The member looks up the changes and performs the revert.
+ * This file has their flags and output. The member looks up the changes and performs the revert. Shape keys, which store a document's
+ * lists, order and types, are not counted as changes.
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -11,7 +12,7 @@ import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { isRemoval, newestChange } from '../../../src/client/keys/newest-change.ts'
 import type { ChangeJson } from '../../../src/client/keys/node.ts'
-import { indexOf } from '../../../src/client/watch/watch.ts'
+import { eventIndexOf } from '../../../src/client/watch/watch.ts'
 import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
@@ -93,7 +94,7 @@ async function showHistory(client: Keys, key: string, flags: HistoryFlags): Prom
   let count = 0
   for await (const change of changesOf(client, key, flags.before)) {
     if (count === flags.limit) {
-      printNotice(`there are older ones: --before ${indexOf(change.at(-1) as ChangeJson) + 1}`)
+      printNotice(`there are older ones: --before ${eventIndexOf(change.at(-1) as ChangeJson) + 1}`)
       break
     }
     if (flags.json === true)
@@ -124,7 +125,7 @@ async function* changesOf(
   for (let before = from, more = true; more; ) {
     const page = await client.history(key, { before, limit: PAGE_EVENTS_MAX, quorum: true })
     for (const event of page.events) {
-      before = indexOf(event)
+      before = eventIndexOf(event)
       if (change[0] !== undefined && before < (change[0].transaction?.firstIndex ?? Number.POSITIVE_INFINITY)) {
         yield change.reverse()
         change = []
@@ -138,7 +139,7 @@ async function* changesOf(
 
 function formatHeader(event: ChangeJson): string {
   const { time, author, transaction, action } = event
-  const { firstIndex = indexOf(event), lastIndex = firstIndex, note } = transaction ?? {}
+  const { firstIndex = eventIndexOf(event), lastIndex = firstIndex, note } = transaction ?? {}
   const parts = [
     firstIndex === lastIndex ? `${firstIndex}` : `${firstIndex}-${lastIndex}`,
     time === undefined ? 'time unknown' : formatTime(time),
@@ -153,14 +154,16 @@ function formatEvents(events: readonly ChangeJson[], showsValues: boolean): read
     const { node, prevNode, removed = [] } = event
     const kind = isRemoval(event) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
     const remark = node.ttl === undefined ? undefined : `TTL ${node.ttl} s`
-    const inside = removed.map(({ key, value }): KeyDifference => ({ key, kind, before: value, after: undefined }))
-    return [{ key: node.key ?? '/', kind, before: prevNode?.value, after: node.value, remark }, ...inside]
+    const removedChildren = removed.map(
+      ({ key, value }): KeyDifference => ({ key, kind, before: value, after: undefined }),
+    )
+    return [{ key: node.key ?? '/', kind, before: prevNode?.value, after: node.value, remark }, ...removedChildren]
   })
   return differenceLines(differences, showsValues)
 }
 
 async function revertChange(client: ClusterClient, target: number | string, flags: RevertFlags): Promise<number> {
-  const index = typeof target === 'number' ? target : await showNewest(client, target)
+  const index = typeof target === 'number' ? target : await printNewestChange(client, target)
   const shouldConfirm = typeof target === 'string' && flags.yes !== true && isInteractive()
   if (flags.dryRun === true || shouldConfirm) {
     const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): KeyDifference => {
@@ -181,11 +184,11 @@ async function revertChange(client: ClusterClient, target: number | string, flag
   return new RolloutWait(client, flags).waitAfterRevert(result)
 }
 
-async function showNewest(client: Keys, path: string): Promise<number> {
+async function printNewestChange(client: Keys, path: string): Promise<number> {
   const event = await newestChange(client, path)
   if (event === undefined)
     throw new RangeError(`the history has no change of ${path} that is configuration; for any other, give its index`)
   process.stderr.write(`The newest change is ${formatHeader(event)}\n`)
   await checkRevertPath(client, path, event, printNotice)
-  return indexOf(event)
+  return eventIndexOf(event)
 }

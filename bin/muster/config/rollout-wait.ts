@@ -1,4 +1,9 @@
-/** The `--wait` option of `muster apply` and `muster revert`: waits for the rollout, prints its progress, and determines the exit status. */
+/**
+ * The `--wait` option of `muster apply` and `muster revert`: waits for the rollout, prints its progress, and determines the exit status.
+ *
+ * A rollout applies a change to the running instances ("copies") of a group one after another. A cohort is the instances of a group that
+ * follow the same paths. A shape key stores a document's lists, order and types.
+ */
 import type { Command } from 'commander'
 import { type AppliedTxn, type Comparison, compare } from '../../../src/agents/apply/apply.ts'
 import { ConfigError } from '../../../src/agents/apply/errors.ts'
@@ -7,7 +12,7 @@ import {
   type AppliedChange,
   awaitOtherRollouts,
   awaitOutcome,
-  type PlannedChange,
+  type PendingConfigChange,
   type ProgressOptions,
   type WaitOutcome,
 } from '../../../src/agents/rollout/progress.ts'
@@ -21,9 +26,9 @@ import { printable } from '../../../src/platform/printable.ts'
 import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
 import { EXIT, formatError, printNotice } from '../cli/exit.ts'
-import { spanMs } from '../cli/go-values.ts'
-import { groupName } from './group-name.ts'
-import { historyCommand, isConflict, printLines, ROLLOUT_FAILED } from './shared.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
+import { parseGroupName } from './group-name.ts'
+import { EXIT_ROLLOUT_FAILED, historyCommand, isConflict, printLines } from './shared.ts'
 
 export interface RolloutWaitFlags {
   readonly wait?: boolean
@@ -40,15 +45,15 @@ const REVERT_MS_MAX = 30_000
 export function addWaitOptions(command: Command): Command {
   return command
     .option('--wait', 'wait until the change is rolled out, and fail if the rollout stops')
-    .option('--group <NAME>', 'wait for this group only, and fail if it has no copy', groupName)
-    .option('--wait-timeout <DURATION>', 'like --wait, with this timeout (default: 30m)', spanMs)
+    .option('--group <NAME>', 'wait for this group only, and fail if it has no copy', parseGroupName)
+    .option('--wait-timeout <DURATION>', 'like --wait, with this timeout (default: 30m)', parseTimeUpToDayMs)
 }
 
 export class RolloutWait {
   readonly isEnabled: boolean
   readonly #client: ClusterClient
   readonly #flags: RolloutWaitFlags
-  readonly #lastLines = new Map<string, string>()
+  readonly #lastLineByCohort = new Map<string, string>()
 
   constructor(client: ClusterClient, flags: RolloutWaitFlags) {
     this.isEnabled = [flags.wait, flags.revertOnFailure, flags.group, flags.waitTimeout].some(
@@ -63,7 +68,7 @@ export class RolloutWait {
    * lacks permission to follow the rollout.
    */
   async waitBeforeWrite(comparison: Comparison): Promise<readonly TxnCondition[] | undefined> {
-    const options = this.#options(() => 'waiting for another rollout to end')
+    const options = this.#progressOptions(() => 'waiting for another rollout to end')
     try {
       return await awaitOtherRollouts(this.#client, changeOf(comparison), options)
     } catch (error) {
@@ -76,28 +81,28 @@ export class RolloutWait {
 
   /** Waits for the rollout of the change. @returns the exit status. */
   waitAfterWrite(comparison: Comparison, result: AppliedTxn | undefined): Promise<number> {
-    if (result === undefined) return this.#follow({ prefix: comparison.wanted.prefix })
-    return this.#follow({
+    if (result === undefined) return this.#waitForOutcome({ prefix: comparison.desired.prefix })
+    return this.#waitForOutcome({
       ...changeOf(comparison),
-      span: { first: result.index - result.keys.length + 1, last: result.index },
+      indexRange: { first: result.index - result.keys.length + 1, last: result.index },
       isReplaced: () => isReplaced(this.#client, comparison),
     })
   }
 
   /** Waits for the rollout of a revert. There is no wait before a revert, because it may be urgent. @returns the exit status. */
   waitAfterRevert({ index, events }: Committed): Promise<number> {
-    return this.#follow({
+    return this.#waitForOutcome({
       prefix: '/',
       keys: events.flatMap(({ node }) => node.key ?? []),
-      span: { first: index - events.length + 1, last: index },
+      indexRange: { first: index - events.length + 1, last: index },
       isReplaced: () => isOverwritten(this.#client, index),
     })
   }
 
-  async #follow(applied: AppliedChange): Promise<number> {
+  async #waitForOutcome(applied: AppliedChange): Promise<number> {
     if (!this.isEnabled) return EXIT.done
     const client = this.#client
-    const outcome = await awaitOutcome(client, applied, this.#options(progressText)).catch((error: unknown) => {
+    const outcome = await awaitOutcome(client, applied, this.#progressOptions(progressText)).catch((error: unknown) => {
       throw explainPermissionError(error, this.#flags, 'The change is in the store')
     })
     const problem = reportOutcome(outcome, applied, this.#flags)
@@ -105,35 +110,35 @@ export class RolloutWait {
     printNotice(problem)
     if (outcome.kind === 'failed' && this.#flags.revertOnFailure === true)
       await revertChange(client, applied, outcome.group)
-    return ROLLOUT_FAILED
+    return EXIT_ROLLOUT_FAILED
   }
 
   /** Each wait gets the full timeout. Otherwise a change could be written with no time left to revert it. */
-  #options(textOf: (status: RolloutStatus) => string): ProgressOptions {
+  #progressOptions(textOf: (status: RolloutStatus) => string): ProgressOptions {
     const { group, waitTimeout = WAIT_MS_DEFAULT } = this.#flags
     const onStatus = (cohort: string, status: RolloutStatus): void => {
       const line = printable(`${status.group}: ${textOf(status)}`)
-      if (this.#lastLines.get(cohort) !== line) printLines([line])
-      this.#lastLines.set(cohort, line)
+      if (this.#lastLineByCohort.get(cohort) !== line) printLines([line])
+      this.#lastLineByCohort.set(cohort, line)
     }
     return { group, onStatus, signal: AbortSignal.timeout(Math.ceil(Math.min(waitTimeout, DURATION_MS_MAX))) }
   }
 }
 
-function changeOf({ wanted, plan }: Comparison): PlannedChange {
+function changeOf({ desired, plan }: Comparison): PendingConfigChange {
   const differences = plan.lacksOnlyShape ? [] : plan.differences
   const keys = differences.map(({ key, kind, after }) =>
     kind === 'changed' && after === undefined ? shapeKey(key) : key,
   )
-  return { prefix: wanted.prefix, keys }
+  return { prefix: desired.prefix, keys }
 }
 
-async function isReplaced(client: Keys, { wanted, prune, plan }: Comparison): Promise<boolean> {
+async function isReplaced(client: Keys, { desired, prune, plan }: Comparison): Promise<boolean> {
   const written = new Set(plan.changes.map(({ key }) => key))
   try {
-    const now = (await compare(client, wanted, prune)).plan
-    if (written.size === 0) return now.differences.length > 0
-    return now.changes.some(
+    const currentPlan = (await compare(client, desired, prune)).plan
+    if (written.size === 0) return currentPlan.differences.length > 0
+    return currentPlan.changes.some(
       (change) => written.has(change.key) && (change.action === 'delete' || change.ttl === undefined),
     )
   } catch (error) {
@@ -153,13 +158,13 @@ async function isOverwritten(client: Keys, index: number): Promise<boolean> {
   }
 }
 
-function explainPermissionError(error: unknown, { group }: RolloutWaitFlags, result: string): unknown {
+function explainPermissionError(error: unknown, { group }: RolloutWaitFlags, writeStatusText: string): unknown {
   if (!(error instanceof ApiError && error.status === 401)) return error
   const paths =
     group === undefined
       ? `${ROLLOUTS_DIR}/*, or ${ROLLOUTS_DIR}/NAME/* with --group NAME`
       : `${ROLLOUTS_DIR}/${group}/*`
-  return new Error(`cannot follow the rollout: the user has to read ${paths}. ${result}`)
+  return new Error(`cannot follow the rollout: the user has to read ${paths}. ${writeStatusText}`)
 }
 
 /** Prints a successful outcome and returns undefined. For any other outcome, returns the error message. */
@@ -171,9 +176,9 @@ function reportOutcome(
   switch (outcome.kind) {
     case 'done':
       return void printLines(['The rollout is complete.'])
-    case 'untouched':
+    case 'keysNotFollowed':
       return void printLines(['No copy follows the keys that have changed.'])
-    case 'unheard':
+    case 'prefixNotFollowed':
       if (group !== undefined) return `no copy of ${group} is listening to ${prefix}`
       return void printLines([
         `No copy is listening to ${prefix}: only muster run, and muster render or muster env with --group, report back.`,
@@ -182,7 +187,7 @@ function reportOutcome(
       return 'the rollout has not ended within --wait-timeout, and goes on; see muster rollout status'
     case 'replaced':
       return `a later change has replaced this one before it reached all of ${outcome.group}; see muster rollout status`
-    case 'deserted':
+    case 'noParticipants':
       return `all copies of ${outcome.group} have ended during the rollout`
     case 'blocked':
     case 'failed': {
@@ -195,8 +200,8 @@ function reportOutcome(
   }
 }
 
-async function revertChange(client: Keys, { prefix, span }: AppliedChange, group: string): Promise<void> {
-  const index = span?.last
+async function revertChange(client: Keys, { prefix, indexRange }: AppliedChange, group: string): Promise<void> {
+  const index = indexRange?.last
   if (index === undefined)
     return printNotice(`this run knows of no change of its own to take back; see ${historyCommand(prefix)}`)
   try {

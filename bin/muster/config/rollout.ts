@@ -1,6 +1,11 @@
-/** `muster rollout`: shows which participant runs which version, and lets the operator retry or force a stopped rollout. */
+/**
+ * `muster rollout`: shows which participant runs which version, and lets the operator retry or force a stopped rollout.
+ *
+ * A participant ("copy" in the output) is one running instance of a program. A cohort is the participants of a group that follow the same
+ * paths. One of them, the coordinator, assigns the slots in which they update. A round is one attempt to roll out a version to a cohort.
+ */
 import type { Command } from 'commander'
-import { checkCohort } from '../../../src/agents/rollout/freshness.ts'
+import { checkFreshness } from '../../../src/agents/rollout/freshness.ts'
 import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { TxnError } from '../../../src/client/keys/changes.ts'
@@ -12,14 +17,14 @@ import type { Cohort, RolloutState, Version } from '../../../src/rollout/records
 import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { formatTable } from '../cli/output.ts'
-import { groupName } from './group-name.ts'
-import { formatTime, printLines, ROLLOUT_FAILED, withClient } from './shared.ts'
+import { parseGroupName } from './group-name.ts'
+import { EXIT_ROLLOUT_FAILED, formatTime, printLines, withClient } from './shared.ts'
 
 /**
  * The coordinator needs time to notice a change, and its writes may conflict with ours. Every `restartEvery` attempts, `accept` restarts
  * the current round.
  */
-const ATTEMPTS = { max: 40, restartEvery: 6, pauseMs: 500 } as const
+const RETRY_LIMITS = { max: 40, restartEvery: 6, pauseMs: 500 } as const
 
 const HELP = `
 A copy is one running muster run, or a muster render or muster env with --group. The copies of a group get a change
@@ -57,7 +62,7 @@ export function addRollout(program: Command): void {
   const status = rollout
     .command('status')
     .description('show the version of each copy, or why it refused one')
-    .argument('[GROUP]', 'only this group', groupName)
+    .argument('[GROUP]', 'only this group', parseGroupName)
     .option('--json', 'print one line of JSON for each group')
     .addHelpText('after', STATUS_HELP)
     .action((group: string | undefined, { json }: { json?: boolean }) =>
@@ -66,13 +71,13 @@ export function addRollout(program: Command): void {
   const retry = rollout
     .command('retry')
     .description('try the change of a stopped rollout again')
-    .argument('<GROUP>', 'the group', groupName)
+    .argument('<GROUP>', 'the group', parseGroupName)
     .addHelpText('after', RETRY_HELP)
     .action((group: string) => withClient(retry, (client) => retryRollout(client, group)))
   const accept = rollout
     .command('accept')
     .description('force the newest version on all copies, without a canary')
-    .argument('<GROUP>', 'the group', groupName)
+    .argument('<GROUP>', 'the group', parseGroupName)
     .addHelpText('after', ACCEPT_HELP)
     .action((group: string) => withClient(accept, (client) => acceptNewest(client, group)))
 }
@@ -80,14 +85,14 @@ export function addRollout(program: Command): void {
 async function showStatus(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
   const cohorts: Cohort[] = []
   for (const cohort of await readCohorts(client, group))
-    cohorts.push(cohort.reports.size === 0 ? cohort : await checkCohort(client, cohort))
+    cohorts.push(cohort.reports.size === 0 ? cohort : await checkFreshness(client, cohort))
   const statuses = statusesOf(cohorts)
   if (statuses.length === 0) {
     printNotice(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
     return group === undefined ? EXIT.done : EXIT.failed
   }
   printLines(isJson ? statuses.map((status) => JSON.stringify(status)) : [statuses.map(formatStatus).join('\n\n')])
-  return statuses.some(({ phase }) => phase === 'stopped') ? ROLLOUT_FAILED : EXIT.done
+  return statuses.some(({ phase }) => phase === 'stopped') ? EXIT_ROLLOUT_FAILED : EXIT.done
 }
 
 function formatStatus(status: RolloutStatus): string {
@@ -137,23 +142,27 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
 }
 
 /**
- * Waits until each cohort's target version reflects the current keys. An outdated target may be the very change that the operator has just
- * corrected.
+ * Waits until each cohort's target version reflects the current keys. Until it does, the cohort's `seenIndex` is negative. An outdated
+ * target may be the very change that the operator has just corrected.
  */
 async function findAcceptableCohorts(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
-  for (let attempt = 1; attempt <= ATTEMPTS.max; attempt += 1) {
-    const cohorts = await Promise.all((await readCohorts(client, group)).map((cohort) => checkCohort(client, cohort)))
-    if (cohorts.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
-      return cohorts.filter((cohort) => cohort.seen >= 0 && statusOf(cohort)?.phase !== 'done')
-    // The newest keys may be waiting for a round in progress. They do not wait for a round that has just been restarted.
-    const busy = cohorts.filter((cohort) => cohort.seen < 0 && cohort.slots.size > 0).map(({ directory }) => directory)
+  for (let attempt = 1; attempt <= RETRY_LIMITS.max; attempt += 1) {
+    const cohorts = await Promise.all(
+      (await readCohorts(client, group)).map((cohort) => checkFreshness(client, cohort)),
+    )
+    if (cohorts.every(({ seenIndex, reports }) => seenIndex >= 0 || reports.size === 0))
+      return cohorts.filter((cohort) => cohort.seenIndex >= 0 && statusOf(cohort)?.phase !== 'done')
+    // A round in progress may delay the rollout of the newest keys. A round that has just been restarted does not, so restart it.
+    const updatingCohortDirs = cohorts
+      .filter((cohort) => cohort.seenIndex < 0 && cohort.slots.size > 0)
+      .map(({ directory }) => directory)
     const read = async () =>
       (await readCohorts(client, group)).filter(
-        (cohort) => busy.includes(cohort.directory) && failureIn(cohort) === undefined,
+        (cohort) => updatingCohortDirs.includes(cohort.directory) && failureIn(cohort) === undefined,
       )
-    if (attempt % ATTEMPTS.restartEvery === 0)
+    if (attempt % RETRY_LIMITS.restartEvery === 0)
       await commitDecisions(client, read, (cohort, state) => beginRound(cohort, state, { earlier: state.earlier }))
-    await pause(ATTEMPTS.pauseMs)
+    await pause(RETRY_LIMITS.pauseMs)
   }
   throw new Error(
     `the rollout of the newest keys has not begun in ${group}, so nothing was accepted; see muster rollout status`,
@@ -171,14 +180,13 @@ async function commitDecisions(
 ): Promise<readonly RolloutState[]> {
   for (let attempt = 1; ; attempt += 1) {
     const found = (await read()).flatMap((cohort) =>
-      cohort.state === undefined ? [] : { lane: cohort, state: cohort.state },
+      cohort.state === undefined ? [] : { cohort, state: cohort.state },
     )
     try {
-      if (found.length > 0)
-        await client.txn(combineTxns(found.map(({ lane: cohort, state }) => decisionOf(cohort, state))))
+      if (found.length > 0) await client.txn(combineTxns(found.map(({ cohort, state }) => decisionOf(cohort, state))))
       return found.map(({ state }) => state)
     } catch (error) {
-      if (!(error instanceof TxnError) || attempt === ATTEMPTS.max) throw error
+      if (!(error instanceof TxnError) || attempt === RETRY_LIMITS.max) throw error
     }
   }
 }

@@ -11,7 +11,7 @@ import type { ClientOptions } from '../../../src/client/options.ts'
 import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import { connectionOf } from '../cli/connection.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
 import { EXIT, formatError, printNotice } from '../cli/exit.ts'
 import { print as printText } from '../cli/output.ts'
 
@@ -19,7 +19,7 @@ import { print as printText } from '../cli/output.ts'
 const SELF_EXPLANATORY_CODES: ReadonlySet<number> = new Set([101, 401, 600])
 
 /** The exit status for a rollout that has stopped. */
-export const ROLLOUT_FAILED = 5
+export const EXIT_ROLLOUT_FAILED = 5
 
 /** Runs `work` with a cluster client and sets the exit status. */
 export async function withClient(
@@ -27,7 +27,7 @@ export async function withClient(
   work: (client: ClusterClient, options: ClientOptions) => Promise<number>,
 ): Promise<void> {
   try {
-    const options = await connectionOf(command.optsWithGlobals())
+    const options = await resolveClientOptions(command.optsWithGlobals())
     await using client = new ClusterClient({ ...options, syncMs: 0 }, (settings) => new NodeHttpTransport(settings))
     process.exitCode = await work(client, options)
   } catch (error) {

@@ -8,9 +8,9 @@
 
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
+import { failoverUrls } from '../../../src/client/failover/cluster-guard.ts'
 import { EndpointSelector, shuffled } from '../../../src/client/failover/endpoint-selector.ts'
-import { firstFresh } from '../../../src/client/failover/fresh-member.ts'
-import { failoverUrls } from '../../../src/client/failover/own-cluster.ts'
+import { findFreshMember } from '../../../src/client/failover/fresh-member.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { Http } from '../../../src/client/transport/http.ts'
 import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
@@ -22,12 +22,19 @@ import {
 } from '../../../src/client/transport/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions } from '../cli/connection.ts'
 import { AdvertisedUrlFilter } from '../cli/endpoints.ts'
 import { hintLine, httpsHint, setHintContext } from '../cli/hints.ts'
 import { reportStale } from '../cli/stale.ts'
 import { NotReadyError } from '../cluster/retry.ts'
-import { ClusterFailed, CommandFailed, INVALID_JSON, keyCommandError, RequestFailed, STATUS } from './failures.ts'
+import {
+  ClusterFailed,
+  CommandFailed,
+  ETCDCTL_EXIT,
+  INVALID_JSON_MESSAGE,
+  keyCommandError,
+  RequestFailed,
+} from './failures.ts'
 
 const TIMEOUT_MS_DEFAULT = 2_000
 const TOTAL_TIMEOUT_MS_DEFAULT = 5_000
@@ -80,10 +87,10 @@ export class EtcdctlCluster {
   readonly #flags: ConnectionFlags
   readonly #http: Http
   readonly #timeoutMs: number
-  readonly #totalMs: number
-  readonly #given: readonly string[]
+  readonly #totalTimeoutMs: number
+  readonly #givenEndpoints: readonly string[]
   readonly #urlFilter: AdvertisedUrlFilter
-  #choice: EndpointSelector
+  #selector: EndpointSelector
 
   private constructor(flags: ConnectionFlags, options: ClientOptions) {
     this.options = options
@@ -91,10 +98,10 @@ export class EtcdctlCluster {
     this.debug = flags.debug === true
     this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new NodeHttpTransport(settings))
     this.#timeoutMs = clampTimerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
-    this.#totalMs = clampTimerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
-    this.#given = shuffled(this.#http.endpoints.urls)
-    this.#urlFilter = new AdvertisedUrlFilter(this.#given)
-    this.#choice = new EndpointSelector(this.#given)
+    this.#totalTimeoutMs = clampTimerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
+    this.#givenEndpoints = shuffled(this.#http.endpoints.urls)
+    this.#urlFilter = new AdvertisedUrlFilter(this.#givenEndpoints)
+    this.#selector = new EndpointSelector(this.#givenEndpoints)
   }
 
   /**
@@ -104,24 +111,24 @@ export class EtcdctlCluster {
   static async open(flags: ConnectionFlags, sync = true): Promise<EtcdctlCluster> {
     let cluster: EtcdctlCluster
     try {
-      cluster = new EtcdctlCluster(flags, await connectionOf(flags, process.stdout))
+      cluster = new EtcdctlCluster(flags, await resolveClientOptions(flags, process.stdout))
     } catch (error) {
       if (!(error instanceof Error) || error instanceof TypeError) throw error
-      throw new CommandFailed(STATUS.error, error.message)
+      throw new CommandFailed(ETCDCTL_EXIT.error, error.message)
     }
-    if (sync && flags.sync !== false) await cluster.#sync()
+    if (sync && flags.sync !== false) await cluster.#syncEndpoints()
     cluster.debugLog(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`)
     return cluster
   }
 
   /** The endpoints in use. */
   get endpoints(): readonly string[] {
-    return this.#choice.all
+    return this.#selector.all
   }
 
   /** Whether members have advertised URLs that were not given. */
   get hasAdvertisedUrls(): boolean {
-    return this.endpoints.some((url) => !this.#given.includes(url))
+    return this.endpoints.some((url) => !this.#givenEndpoints.includes(url))
   }
 
   /** Prints a line if `--debug` is set. */
@@ -168,41 +175,41 @@ export class EtcdctlCluster {
   async send(request: EtcdctlRequest): Promise<EtcdctlResponse> {
     const response = await this.#sendWithFailover(request)
     if (!response.isStale || request.method !== 'GET') return response
-    const fresh = await firstFresh(this.#http, this.endpoints)
-    if (fresh !== undefined) this.#choice.use(fresh)
-    const best = fresh === undefined ? response : await this.#sendWithFailover(request)
-    if (best.isStale && request.isLongPoll !== true) process.exitCode = reportStale(this.#flags)
-    return best
+    const freshEndpoint = await findFreshMember(this.#http, this.endpoints)
+    if (freshEndpoint !== undefined) this.#selector.use(freshEndpoint)
+    const finalResponse = freshEndpoint === undefined ? response : await this.#sendWithFailover(request)
+    if (finalResponse.isStale && request.isLongPoll !== true) process.exitCode = reportStale(this.#flags)
+    return finalResponse
   }
 
   async #sendWithFailover(request: EtcdctlRequest): Promise<EtcdctlResponse> {
-    const totalTimeout = request.isLongPoll === true ? undefined : AbortSignal.timeout(this.#totalMs)
+    const totalTimeout = request.isLongPoll === true ? undefined : AbortSignal.timeout(this.#totalTimeoutMs)
     const failures: string[] = []
     const hints = new Set<string>()
-    let isUnconnected = true
+    let allConnectsFailed = true
     let isOutcomeUnknown = false
     let refusal: RequestFailed | undefined
-    const untried = new Set([...this.endpoints, ...this.#given])
+    const untried = new Set([...this.endpoints, ...this.#givenEndpoints])
     for (const endpoint of untried) {
       this.#logCurl(endpoint, request)
       try {
         const response = await this.#sendTo(endpoint, request, totalTimeout)
-        this.#choice.use(endpoint)
-        if (response.status === 401) setHintContext({ denial: response.denial })
+        this.#selector.use(endpoint)
+        if (response.status === 401) setHintContext({ denialReason: response.denial })
         return response
       } catch (error) {
         if (totalTimeout?.aborted === true) throw new RequestFailed('context deadline exceeded', true)
         if (!(error instanceof ClientError)) throw error
         if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') {
           // The other advertised URLs will lead to that cluster too, and each would cost a round trip.
-          for (const url of untried) if (!this.#given.includes(url)) untried.delete(url)
-          this.#choice = new EndpointSelector(this.#given)
+          for (const url of untried) if (!this.#givenEndpoints.includes(url)) untried.delete(url)
+          this.#selector = new EndpointSelector(this.#givenEndpoints)
         }
         if (request.method !== 'GET') refusal ??= definiteFailureOf(error)
         failures.push(etcdctlMessage(error, endpoint))
         const advice = this.#tlsHint(error, endpoint)
         if (advice !== undefined) hints.add(hintLine(advice))
-        isUnconnected &&= isConnectError(error)
+        allConnectsFailed &&= isConnectError(error)
         isOutcomeUnknown ||= request.method !== 'GET' && !error.definite
         if (isOutcomeUnknown) break
       }
@@ -210,9 +217,9 @@ export class EtcdctlCluster {
     if (refusal !== undefined && !isOutcomeUnknown) throw refusal
     if (hints.size > 0 && request.method !== 'GET' && !isOutcomeUnknown) hints.add('muster: the change was not made')
     throw new ClusterFailed(failures, {
-      isUnconnected,
+      allConnectsFailed,
       isOutcomeUnknown,
-      isShort: request.usesShortError === true,
+      usesShortError: request.usesShortError === true,
       hints: [...hints],
     })
   }
@@ -236,7 +243,7 @@ export class EtcdctlCluster {
       signal,
       ...(json === true ? { contentType: 'application/json' } : {}),
       ...(isLongPoll === true
-        ? { waits: true, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 }
+        ? { isWatch: true, timeoutMs: NO_LIMIT_MS, bodyTimeoutMs: 0 }
         : { timeoutMs: this.#timeoutMs }),
     })
   }
@@ -254,27 +261,27 @@ export class EtcdctlCluster {
       : `${endpoint} may not trust the client certificate: check which CA signed it`
   }
 
-  async #sync(): Promise<void> {
+  async #syncEndpoints(): Promise<void> {
     const before = this.endpoints.join(',')
     this.debugLog(`start to sync cluster using endpoints(${before})`)
     try {
       const members = await this.members()
       if (members.every(({ clientURLs }) => clientURLs.length === 0)) {
         throw new CommandFailed(
-          STATUS.refused,
+          ETCDCTL_EXIT.refused,
           'etcd cluster has no published client endpoints.',
           `Try '--no-sync' if you want to access non-published client endpoints(${before}).`,
           'Error:  client: no endpoints available',
         )
       }
       const advertised = failoverUrls(members).filter((url) => this.allowsUrl(url))
-      const isNew = [...advertised].sort().join() !== [...this.endpoints].sort().join()
-      if (advertised.length > 0 && isNew) this.#choice = new EndpointSelector(shuffled(advertised))
+      const hasChanged = [...advertised].sort().join() !== [...this.endpoints].sort().join()
+      if (advertised.length > 0 && hasChanged) this.#selector = new EndpointSelector(shuffled(advertised))
     } catch (error) {
       if (error instanceof CommandFailed) throw error
       const isTimeout = error instanceof RequestFailed && error.isTotalTimeout
-      if (isTimeout || (error instanceof ClusterFailed && error.isUnconnected))
-        throw keyCommandError(STATUS.noConnection, error)
+      if (isTimeout || (error instanceof ClusterFailed && error.allConnectsFailed))
+        throw keyCommandError(ETCDCTL_EXIT.noConnection, error)
       // Ignore other errors. A server that cannot list the members may still serve the command.
     }
     this.debugLog(`got endpoints(${this.endpoints.join(',')}) after sync`)
@@ -294,7 +301,7 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
-    throw new RequestFailed(INVALID_JSON)
+    throw new RequestFailed(INVALID_JSON_MESSAGE)
   }
 }
 
@@ -319,7 +326,7 @@ interface SystemError extends Error {
   readonly hostname?: string
 }
 
-const REASONS: Readonly<Record<string, string>> = {
+const DIAL_ERROR_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect: connection refused',
   EHOSTUNREACH: 'connect: no route to host',
   ENETUNREACH: 'connect: network is unreachable',
@@ -347,7 +354,7 @@ function etcdctlMessage(error: ClientError, endpoint: string): string {
   if (isPlaintextServer(cause)) return 'http: server gave HTTP response to HTTPS client'
   if (isUnknownCa(cause)) return 'x509: certificate signed by unknown authority'
   const { code = '', address, port, hostname } = cause ?? {}
-  const reason = REASONS[code]
+  const reason = DIAL_ERROR_TEXTS[code]
   if (reason !== undefined) return `dial tcp ${address}:${port}: ${reason}`
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return `dial tcp: lookup ${hostname}: no such host`
   if (code === 'UND_ERR_CONNECT_TIMEOUT') return `dial tcp ${new URL(endpoint).host}: i/o timeout`
@@ -358,5 +365,5 @@ function etcdctlMessage(error: ClientError, endpoint: string): string {
 
 function isConnectError(error: ClientError): boolean {
   const code = causeOf(error)?.code ?? ''
-  return REASONS[code] !== undefined || /^(ENOTFOUND|EAI_AGAIN|ECONNRESET|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
+  return DIAL_ERROR_TEXTS[code] !== undefined || /^(ENOTFOUND|EAI_AGAIN|ECONNRESET|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
 }

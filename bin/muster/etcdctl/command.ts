@@ -7,7 +7,7 @@ import { markEtcdctlCompatible } from '../cli/dispatch.ts'
 import { runEtcdctlCommand } from './failures.ts'
 
 /** Adds a command to a group. @param args One word for each argument. The command itself reports a missing argument, in etcdctl's wording. */
-export function addCommand(
+export function addEtcdctlCommand(
   group: Command,
   name: string,
   description: string,
@@ -33,7 +33,7 @@ export function etcdctlAction(work: (cmd: Command) => Promise<void>): (options: 
 }
 
 /** Formats the examples at the end of a help text, one command line each. */
-export function examples(...lines: readonly string[]): string {
+export function formatExamples(...lines: readonly string[]): string {
   const formatted = lines.map((line) => `  ${line.includes('muster ') ? line : `muster ${line}`}`)
   return `\nExamples:\n${formatted.join('\n')}`
 }

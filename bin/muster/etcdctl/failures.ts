@@ -3,10 +3,10 @@
  */
 import process from 'node:process'
 import { printableLines } from '../../../src/platform/printable.ts'
-import { hint, hintForError } from '../cli/hints.ts'
+import { hintForError, printHint } from '../cli/hints.ts'
 
 /** Exit statuses of etcdctl's v2 commands. */
-export const STATUS = { done: 0, error: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const
+export const ETCDCTL_EXIT = { done: 0, error: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const
 
 const OUTCOME_UNKNOWN_NOTE = 'muster: the change may have been made all the same'
 
@@ -24,11 +24,11 @@ export class CommandFailed extends Error {
 /** The details of a cluster failure, apart from its messages. */
 interface ClusterFailureDetails {
   /** No server could be connected to. */
-  readonly isUnconnected: boolean
+  readonly allConnectsFailed: boolean
   /** The request was a write, and a server may have applied it. */
   readonly isOutcomeUnknown: boolean
   /** Report a single failure without etcdctl's wording for a list of failures. */
-  readonly isShort: boolean
+  readonly usesShortError: boolean
   /** Suggestions for the user, one line each. */
   readonly hints: readonly string[]
 }
@@ -38,17 +38,20 @@ export class ClusterFailed extends Error {
   override readonly name = 'ClusterFailed'
   /** One message per server. Empty if the short form is used. */
   readonly failures: readonly string[]
-  readonly isUnconnected: boolean
+  readonly allConnectsFailed: boolean
   readonly isOutcomeUnknown: boolean
   /** Extra lines for standard error, which etcdctl does not print. */
   readonly notes: readonly string[]
 
-  constructor(failures: readonly string[], { isUnconnected, isOutcomeUnknown, isShort, hints }: ClusterFailureDetails) {
-    const usesShortForm = isShort && failures.length === 1
+  constructor(
+    failures: readonly string[],
+    { allConnectsFailed, isOutcomeUnknown, usesShortError, hints }: ClusterFailureDetails,
+  ) {
+    const usesShortForm = usesShortError && failures.length === 1
     const list = failures.map((failure, at) => `; error #${at}: ${failure}\n`).join('')
     super(usesShortForm ? failures[0] : `client: etcd cluster is unavailable or misconfigured${list}`)
     this.failures = usesShortForm ? [] : failures
-    this.isUnconnected = isUnconnected
+    this.allConnectsFailed = allConnectsFailed
     this.isOutcomeUnknown = isOutcomeUnknown
     this.notes = isOutcomeUnknown ? [...hints, OUTCOME_UNKNOWN_NOTE] : hints
   }
@@ -66,7 +69,8 @@ export class RequestFailed extends Error {
   }
 }
 
-export const INVALID_JSON = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint'
+export const INVALID_JSON_MESSAGE =
+  'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint'
 
 /** Converts an error to the form in which the key commands report it. */
 export function keyCommandError(status: number, error: unknown): CommandFailed {
@@ -84,7 +88,7 @@ export function keyCommandError(status: number, error: unknown): CommandFailed {
 export function adminCommandError(error: unknown, prefix = ''): CommandFailed {
   if (error instanceof CommandFailed) return error
   const notes = error instanceof ClusterFailed ? error.notes : []
-  return new CommandFailed(STATUS.error, prefix + messageOf(error), ...notes)
+  return new CommandFailed(ETCDCTL_EXIT.error, prefix + messageOf(error), ...notes)
 }
 
 /** Runs a command. An error is printed and sets the exit status. */
@@ -94,7 +98,7 @@ export async function runEtcdctlCommand(work: () => Promise<void>): Promise<void
   } catch (error) {
     const failed = adminCommandError(error)
     process.stderr.write(printableLines(failed.message))
-    hint(hintForError(failed.message))
+    printHint(hintForError(failed.message))
     process.exitCode = failed.status
   }
 }

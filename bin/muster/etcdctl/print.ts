@@ -58,7 +58,7 @@ function goJsonString(value: string): string {
 
 /** Whether the backslash at `at` is itself escaped, that is, preceded by an odd number of backslashes. */
 function isEscaped(json: string, at: number): boolean {
-  let before = 0
-  while (json[at - 1 - before] === '\\') before += 1
-  return before % 2 === 1
+  let backslashCount = 0
+  while (json[at - 1 - backslashCount] === '\\') backslashCount += 1
+  return backslashCount % 2 === 1
 }

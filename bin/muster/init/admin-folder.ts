@@ -1,12 +1,13 @@
 /**
- * The `admin` folder of `muster init`. It holds the cluster description (`cluster.yaml`), the CAs, root's connection file, and a record of
- * what was last written (`cluster.json`).
+ * The `admin` folder of `muster init`. It holds the cluster description (`cluster.yaml`, which the operator edits), the CAs, root's
+ * connection file, and a record of what was last written (`cluster.json`). Next to it, each member has a folder with its options and
+ * certificates.
  */
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { hashToken } from '../../../src/auth/token-text.ts'
-import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { formatConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import type { RootToken } from '../../../src/server/config/member-folder.ts'
 import { CertificateAuthority, newCa } from './certificate-authority.ts'
@@ -15,26 +16,29 @@ import {
   type CaName,
   type ClusterDescription,
   DESCRIPTION_FILE,
-  defaultFiles,
-  newDescription,
+  defaultCaFiles,
+  newDescriptionText,
   parseDescription,
   setYamlValue,
   withErrorContext,
-} from './description.ts'
+} from './cluster-description.ts'
 import { ADMIN_FOLDER, clientUrlOf, type MemberSpec, type MusterdOptions } from './member-spec.ts'
-import { Mode, makeFolder, PendingFiles } from './pending-files.ts'
+import { FileMode, makeFolder, PendingFiles } from './pending-files.ts'
 
 export const CONNECTION_FILE = 'connection.json'
 export const RECORD_FILE = 'cluster.json'
 
-/** The contents of `cluster.json`. Folders from the oldest releases have only the first three fields, and no `cluster.yaml`. */
+/**
+ * The contents of `cluster.json`. Folders from the oldest releases have only the first three fields, and no `cluster.yaml`. `isPlain` is
+ * true if the members were last configured to serve plain HTTP in addition to TLS.
+ */
 export interface ClusterRecord {
   readonly clusterToken: string
   readonly rootTokenHash: string
   /** The members that have a folder. `seats` is the field's name in the file. */
   readonly seats: readonly MemberSpec[]
   readonly rootTokenSinceMs?: number
-  /** The cluster has been seen running, so members may only join it and must not bootstrap it again. */
+  /** The cluster has been bootstrapped and seen running, so members may only join it and must not bootstrap it again. */
   readonly isFounded?: boolean
   readonly isPlain?: boolean
   /** Revoked certificates by member name, as in `PeerRules`. */
@@ -48,20 +52,20 @@ export class AdminFolder {
   readonly path: string
   description: ClusterDescription
   record: ClusterRecord
-  readonly #directory: string
-  #text: string
+  readonly #clusterDirectory: string
+  #descriptionText: string
   /** The description file is rewritten only if a command has edited it. */
-  #isEdited: boolean
+  #isDescriptionEdited: boolean
 
   /** @param text The text of a description that has not been written to its file yet. */
   private constructor(directory: string, record: ClusterRecord, text?: string) {
-    this.#directory = directory
+    this.#clusterDirectory = directory
     this.path = join(directory, ADMIN_FOLDER)
     this.record = record
-    const file = this.file(DESCRIPTION_FILE)
-    this.#text = text ?? withErrorContext(file, () => readTextFile(file))
-    this.#isEdited = text !== undefined
-    this.description = withErrorContext(file, () => parseDescription(this.#text))
+    const file = this.filePath(DESCRIPTION_FILE)
+    this.#descriptionText = text ?? withErrorContext(file, () => readTextFile(file))
+    this.#isDescriptionEdited = text !== undefined
+    this.description = withErrorContext(file, () => parseDescription(this.#descriptionText))
   }
 
   /** @param rootToken Called only once it is clear that the token can be saved. @throws RangeError if any folder of this cluster exists. */
@@ -82,14 +86,14 @@ export class AdminFolder {
     if (!(await makeFolder(path))) throw existsError(path)
     const changes = new PendingFiles()
     for (const name of CA_NAMES) {
-      const [{ cert, key }, files] = [await newCa(name), defaultFiles(name)]
-      await changes.set(join(path, files.key), key, Mode.secret)
+      const [{ cert, key }, files] = [await newCa(name), defaultCaFiles(name)]
+      await changes.set(join(path, files.key), key, FileMode.secret)
       await changes.set(join(path, files.cert), cert)
       if (name === 'ca')
         await changes.set(
           join(path, CONNECTION_FILE),
-          connectionText({ endpoints: specs.map(clientUrlOf), ca: cert, token }),
-          Mode.secret,
+          formatConnectionFile({ endpoints: specs.map(clientUrlOf), ca: cert, token }),
+          FileMode.secret,
         )
     }
     await changes.write()
@@ -100,7 +104,7 @@ export class AdminFolder {
       seats: specs,
       endpoints: specs.map(clientUrlOf),
     }
-    return new AdminFolder(directory, record, newDescription(specs))
+    return new AdminFolder(directory, record, newDescriptionText(specs))
   }
 
   /** @throws RangeError */
@@ -108,9 +112,9 @@ export class AdminFolder {
     const record = withErrorContext(
       `${directory} is not a folder of muster init; name the right one with --dir`,
       () => {
-        const read = JSON.parse(readTextFile(join(directory, ADMIN_FOLDER, RECORD_FILE))) as ClusterRecord
-        if (typeof read.clusterToken === 'string' && Array.isArray(read.seats))
-          return { ...read, endpoints: read.endpoints ?? read.seats.map(clientUrlOf) }
+        const parsed = JSON.parse(readTextFile(join(directory, ADMIN_FOLDER, RECORD_FILE))) as ClusterRecord
+        if (typeof parsed.clusterToken === 'string' && Array.isArray(parsed.seats))
+          return { ...parsed, endpoints: parsed.endpoints ?? parsed.seats.map(clientUrlOf) }
         throw new RangeError(`${RECORD_FILE} is damaged`)
       },
     )
@@ -120,16 +124,16 @@ export class AdminFolder {
     return new AdminFolder(
       directory,
       record,
-      setYamlValue(newDescription(record.seats), ['options', 'enforce-login'], 'false'),
+      setYamlValue(newDescriptionText(record.seats), ['options', 'enforce-login'], 'false'),
     )
   }
 
-  file(name: string): string {
+  filePath(name: string): string {
     return join(this.path, name)
   }
 
-  folderOf({ name }: Pick<MemberSpec, 'name'>): string {
-    return join(this.#directory, name)
+  memberFolder({ name }: Pick<MemberSpec, 'name'>): string {
+    return join(this.#clusterDirectory, name)
   }
 
   readCa(name: CaName): Promise<CertificateAuthority> {
@@ -137,10 +141,10 @@ export class AdminFolder {
   }
 
   /** Changes a field of the description, in memory only until `save`. An undefined value removes the field. */
-  edit(path: readonly string[], value: string | object | undefined): void {
-    this.#text = setYamlValue(this.#text, path, value)
-    this.#isEdited = true
-    this.description = parseDescription(this.#text)
+  editDescription(path: readonly string[], value: string | object | undefined): void {
+    this.#descriptionText = setYamlValue(this.#descriptionText, path, value)
+    this.#isDescriptionEdited = true
+    this.description = parseDescription(this.#descriptionText)
   }
 
   updateRecord(fields: Partial<ClusterRecord>): void {
@@ -149,8 +153,8 @@ export class AdminFolder {
 
   /** Records the hash of the token in root's connection file, if that file exists. The operator may keep it elsewhere. */
   recordRootToken(): RootToken {
-    const file = this.file(CONNECTION_FILE)
-    const token = existsSync(file) ? readConnection(file).token : undefined
+    const file = this.filePath(CONNECTION_FILE)
+    const token = existsSync(file) ? readConnectionFile(file).token : undefined
     // Only a running cluster can have issued a different token.
     if (token !== undefined && hashToken(token) !== this.record.rootTokenHash)
       this.updateRecord({ rootTokenHash: hashToken(token), rootTokenSinceMs: Date.now(), isFounded: true })
@@ -159,8 +163,8 @@ export class AdminFolder {
 
   /** Writes the changes. The record is written last, so that the next run repeats an interrupted one. */
   async save(changes: PendingFiles): Promise<void> {
-    if (this.#isEdited) await changes.set(this.file(DESCRIPTION_FILE), this.#text)
-    await changes.setJson(this.file(RECORD_FILE), this.record, Mode.secret)
+    if (this.#isDescriptionEdited) await changes.set(this.filePath(DESCRIPTION_FILE), this.#descriptionText)
+    await changes.setJson(this.filePath(RECORD_FILE), this.record, FileMode.secret)
     await changes.write()
   }
 }

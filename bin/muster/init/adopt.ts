@@ -1,4 +1,7 @@
-/** `muster init --adopt`: creates the description of a running cluster that has no TLS, as the first step of securing it. */
+/**
+ * `muster init --adopt`: writes `admin/cluster.yaml` for a running cluster that has no TLS, as the first step of securing it. The file gets
+ * `plain: true`, so the members keep serving plain HTTP for now. `isFounded` records that the cluster is already bootstrapped.
+ */
 
 import type { Member } from '../../../src/client/cluster/members.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
@@ -6,19 +9,19 @@ import { ApiError } from '../../../src/client/errors.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
 import { postAccess, requestJson } from '../users/access-api.ts'
 import { AdminFolder } from './admin-folder.ts'
-import { withErrorContext } from './description.ts'
+import { withErrorContext } from './cluster-description.ts'
 import { appendSpec, type MemberSpec, parseHost } from './member-spec.ts'
 
-export async function adopt(client: ClusterClient, directory: string): Promise<AdminFolder> {
+export async function adoptCluster(client: ClusterClient, directory: string): Promise<AdminFolder> {
   let specs: readonly MemberSpec[] = []
   for (const member of (await client.members.list()).toSorted((a, b) => a.name.localeCompare(b.name)))
     specs = withErrorContext(`cannot adopt the member ${member.name || member.id}`, () =>
       appendSpec(specs, specOf(member)),
     )
-  const admin = await AdminFolder.create(directory, specs, () => createRootToken(client))
-  admin.edit(['plain'], 'true')
-  admin.updateRecord({ isFounded: true })
-  return admin
+  const adminFolder = await AdminFolder.create(directory, specs, () => createRootToken(client))
+  adminFolder.editDescription(['plain'], 'true')
+  adminFolder.updateRecord({ isFounded: true })
+  return adminFolder
 }
 
 function specOf({ name, clientURLs, peerURLs }: Member): MemberSpec {

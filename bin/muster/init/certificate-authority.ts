@@ -1,4 +1,4 @@
-/** A CA in the `admin` folder. Every certificate that it issues is first tested in a real TLS handshake. */
+/** A CA that `muster init` keeps in its `admin` folder. Every certificate that it issues is first tested in a real TLS handshake. */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { resolve } from 'node:path'
@@ -7,27 +7,27 @@ import { connect, createServer, type TLSSocket } from 'node:tls'
 import { DAY_MS } from '../../../src/platform/expiry.ts'
 import { readCertificates, readPrivateKey } from '../../../src/server/tls/certificates.ts'
 import { chainOf, coversHost, expiryOf, isRootCa, isSignedBy } from '../../../src/server/tls/chain.ts'
-import { type CertificatePair, issue } from '../../../src/server/tls/issue.ts'
-import type { CaFiles, CaName } from './description.ts'
+import { type CertificatePair, issueCertificate } from '../../../src/server/tls/issue.ts'
+import type { CaFiles, CaName } from './cluster-description.ts'
 
 const CA_DAYS = 3650
 /** Certificates are backdated for machines whose clocks are behind. */
 export const BACKDATED_MS = 3_600_000
 /** For health checks, and for ports that a container publishes. */
-const LOOPBACK = ['localhost', '127.0.0.1']
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1']
 
 export interface CertificateRequest {
   readonly name: string
   readonly hosts: readonly string[]
   readonly days: number
-  /** Certificates for this name whose validity starts earlier are revoked. */
-  readonly earliestMs: number
+  /** The earliest allowed start of validity. Certificates for this name that start earlier have been revoked. */
+  readonly notBeforeMinMs: number
 }
 
 export function newCa(name: CaName): Promise<CertificatePair> {
   const commonName = `muster ${name === 'ca' ? 'CA' : 'peer CA'} ${crypto.randomUUID().slice(0, 8)}`
-  const validity = { fromMs: Date.now() - BACKDATED_MS, toMs: Date.now() + CA_DAYS * DAY_MS }
-  return issue({ curve: 'P-256', subject: ['commonName', commonName], ...validity })
+  const validity = { notBeforeMs: Date.now() - BACKDATED_MS, notAfterMs: Date.now() + CA_DAYS * DAY_MS }
+  return issueCertificate({ curve: 'P-256', subject: ['commonName', commonName], ...validity })
 }
 
 export class CertificateAuthority {
@@ -78,20 +78,20 @@ export class CertificateAuthority {
   }
 
   /** Whether a PEM file from `issue` still satisfies the request and is not due for renewal. */
-  isUpToDate(pem: string, { hosts, earliestMs }: CertificateRequest): boolean {
+  isUpToDate(pem: string, { hosts, notBeforeMinMs }: CertificateRequest): boolean {
     try {
       const leaf = new X509Certificate(pem)
       const expiry = expiryOf([leaf, ...this.chain])
-      const covered = [...new Set([...hosts, ...LOOPBACK])].filter((host) => coversHost(leaf, host))
+      const covered = [...new Set([...hosts, ...LOOPBACK_HOSTS])].filter((host) => coversHost(leaf, host))
       return (
         leaf.checkPrivateKey(createPrivateKey(pem)) &&
         isSignedBy(leaf, this.signer) &&
         pem.includes(this.chain.slice(0, -1).join('')) &&
         hosts.every((host) => covered.includes(host)) &&
         covered.length === leaf.subjectAltName?.split(', ').length &&
-        leaf.validFromDate.getTime() >= earliestMs &&
+        leaf.validFromDate.getTime() >= notBeforeMinMs &&
         expiry !== undefined &&
-        Date.now() < (expiry.isOfCa ? expiry.toMs : expiry.warningMs)
+        Date.now() < (expiry.isCa ? expiry.expiresMs : expiry.warnFromMs)
       )
     } catch {
       // The file is corrupt and will be replaced.
@@ -103,19 +103,19 @@ export class CertificateAuthority {
   issue(request: CertificateRequest): Promise<string> {
     if (this.name === 'peer-ca') return this.#issue(request)
     // A CA with name constraints may be unable to sign for the loopback names, so retry without them.
-    return this.#issue({ ...request, hosts: [...request.hosts, ...LOOPBACK] }).catch(() => this.#issue(request))
+    return this.#issue({ ...request, hosts: [...request.hosts, ...LOOPBACK_HOSTS] }).catch(() => this.#issue(request))
   }
 
-  async #issue({ name, hosts, days, earliestMs }: CertificateRequest): Promise<string> {
-    const caEndMs = expiryOf(this.chain)?.toMs ?? 0
-    if (caEndMs <= Date.now()) throw new RangeError(`the ${this.name} has expired: run muster init --replace-ca now`)
+  async #issue({ name, hosts, days, notBeforeMinMs }: CertificateRequest): Promise<string> {
+    const caExpiryMs = expiryOf(this.chain)?.expiresMs ?? 0
+    if (caExpiryMs <= Date.now()) throw new RangeError(`the ${this.name} has expired: run muster init --replace-ca now`)
     const isMutual = this.name === 'peer-ca'
-    const { cert, key } = await issue(
+    const { cert, key } = await issueCertificate(
       {
         curve: 'P-256',
         subject: ['commonName', name],
-        fromMs: Math.max(earliestMs, Date.now() - BACKDATED_MS),
-        toMs: Math.min(caEndMs, Date.now() + days * DAY_MS),
+        notBeforeMs: Math.max(notBeforeMinMs, Date.now() - BACKDATED_MS),
+        notAfterMs: Math.min(caExpiryMs, Date.now() + days * DAY_MS),
         leaf: { purposes: isMutual ? ['server', 'client'] : ['server'], hosts: [...new Set(hosts)] },
       },
       { cert: String(this.signer), key: this.key },

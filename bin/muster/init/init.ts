@@ -1,4 +1,7 @@
-/** `muster init`: creates one folder for each member of a secure cluster, and keeps the folders in line with `admin/cluster.yaml`. */
+/**
+ * `muster init`: creates a folder with options and certificates for each member of a secure cluster. It keeps those folders in line with
+ * the cluster description, `admin/cluster.yaml`.
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
@@ -8,12 +11,12 @@ import { wholeNumber } from '../cli/connection.ts'
 import { EXIT, printNotice, runCommand } from '../cli/exit.ts'
 import { printLines, withClient } from '../config/shared.ts'
 import { AdminFolder, CONNECTION_FILE } from './admin-folder.ts'
-import { adopt } from './adopt.ts'
-import { DAYS_MAX, DESCRIPTION_FILE } from './description.ts'
+import { adoptCluster } from './adopt.ts'
+import { CERTIFICATE_DAYS_MAX, DESCRIPTION_FILE } from './cluster-description.ts'
 import { type InitPlan, planFolders, planRenewal } from './folders.ts'
 import { ADMIN_FOLDER, type MemberSpec, parseMemberArg } from './member-spec.ts'
 import { type InitContext, planAddition, planRemoval, planUpdate } from './membership.ts'
-import { CA_STEPS, planCaStep } from './replace-ca.ts'
+import { CA_STEP_INSTRUCTIONS, planCaStep } from './replace-ca.ts'
 
 interface InitFlags {
   readonly dir: string
@@ -21,7 +24,7 @@ interface InitFlags {
   readonly add?: boolean
   readonly remove?: string
   readonly renew?: boolean
-  readonly replaceCa?: keyof typeof CA_STEPS
+  readonly replaceCa?: keyof typeof CA_STEP_INSTRUCTIONS
   readonly adopt?: boolean
 }
 
@@ -49,13 +52,13 @@ export function addInit(program: Command): void {
     .option(
       '--days <N>',
       'how long new certificates are valid (default: certificate-days in cluster.yaml, or 365)',
-      wholeNumber(1, DAYS_MAX),
+      wholeNumber(1, CERTIFICATE_DAYS_MAX),
     )
   const modes = [
     new Option('--add', 'add one member to the running cluster, and write its folder'),
     new Option('--remove <NAME>', 'remove a member, and revoke its certificate'),
     new Option('--renew', 'write new certificates for all members'),
-    new Option('--replace-ca <STEP>', 'take one step in replacing the CAs').choices(Object.keys(CA_STEPS)),
+    new Option('--replace-ca <STEP>', 'take one step in replacing the CAs').choices(Object.keys(CA_STEP_INSTRUCTIONS)),
     new Option('--adopt', 'write folders for the cluster at --endpoints, which runs without TLS'),
   ]
   for (const [at, mode] of modes.entries())
@@ -68,7 +71,7 @@ export function addInit(program: Command): void {
     if (mode !== undefined && !needsMembers && specs.length > 0) command.error(`error: ${mode} takes no members`)
     await runCommand(async () => {
       if (flags.adopt === true)
-        await withClient(command, async (client) => writeNewCluster(await adopt(client, flags.dir), flags))
+        await withClient(command, async (client) => writeNewCluster(await adoptCluster(client, flags.dir), flags))
       else if (mode === undefined && specs.length > 0)
         await writeNewCluster(await AdminFolder.create(flags.dir, specs, newToken), flags)
       else await updateCluster(command, specs[0], flags)
@@ -76,46 +79,50 @@ export function addInit(program: Command): void {
   })
 }
 
-async function writeNewCluster(admin: AdminFolder, { days }: InitFlags): Promise<number> {
-  await admin.save((await planFolders(admin, { days })).changes)
-  const { specs, isPlain } = admin.description
-  const description = admin.file(DESCRIPTION_FILE)
+async function writeNewCluster(adminFolder: AdminFolder, { days }: InitFlags): Promise<number> {
+  await adminFolder.save((await planFolders(adminFolder, { days })).changes)
+  const { memberSpecs, allowsPlainHttp } = adminFolder.description
+  const description = adminFolder.filePath(DESCRIPTION_FILE)
   printLines([
-    `Copy the folder of each member to its machine, and ${isPlain ? 'restart one member at a time, on its present data' : 'start it there'}:`,
-    ...specs.map(
+    `Copy the folder of each member to its machine, and ${allowsPlainHttp ? 'restart one member at a time, on its present data' : 'start it there'}:`,
+    ...memberSpecs.map(
       (spec) =>
-        `  ${commandLine(['musterd', '--config-file', admin.folderOf(spec)])}${isPlain ? ' --data-dir DIR' : ''}    # on ${spec.host}`,
+        `  ${commandLine(['musterd', '--config-file', adminFolder.memberFolder(spec)])}${allowsPlainHttp ? ' --data-dir DIR' : ''}    # on ${spec.host}`,
     ),
-    `${admin.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
-    `  export MUSTER_CONNECTION=${commandLine([admin.file(CONNECTION_FILE)])}`,
-    isPlain
+    `${adminFolder.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
+    `  export MUSTER_CONNECTION=${commandLine([adminFolder.filePath(CONNECTION_FILE)])}`,
+    allowsPlainHttp
       ? `The cluster is not secure yet. When all clients use TLS and a login, remove "plain" from ${description} and run: muster init`
       : `To change the cluster, edit ${description} and run: muster init`,
   ])
-  if (specs.length < 3) printNotice('a cluster needs three members to survive the loss of one')
+  if (memberSpecs.length < 3) printNotice('a cluster needs three members to survive the loss of one')
   return EXIT.done
 }
 
 async function updateCluster(command: Command, spec: MemberSpec | undefined, flags: InitFlags): Promise<void> {
-  const admin = AdminFolder.open(flags.dir)
-  const applyPlan = async ({ changes, steps }: InitPlan): Promise<void> => {
-    await admin.save(changes)
-    printLines(steps.length > 0 ? steps : ['All folders agree with the description.'])
+  const adminFolder = AdminFolder.open(flags.dir)
+  const applyPlan = async ({ changes, instructions }: InitPlan): Promise<void> => {
+    await adminFolder.save(changes)
+    printLines(instructions.length > 0 ? instructions : ['All folders agree with the description.'])
   }
-  if (flags.renew === true) return applyPlan(await planRenewal(admin, flags.days))
+  if (flags.renew === true) return applyPlan(await planRenewal(adminFolder, flags.days))
   // Default to this folder's connection file. An environment variable may name another cluster, which would not trust these certificates.
   command.parent?.setOptionValue(
     'connection',
-    command.parent.getOptionValue('connection') ?? admin.file(CONNECTION_FILE),
+    command.parent.getOptionValue('connection') ?? adminFolder.filePath(CONNECTION_FILE),
   )
   await withClient(command, async (client) => {
-    await applyPlan(await planFor({ admin, client, days: flags.days }, spec, flags))
+    await applyPlan(await planFor({ adminFolder, client, days: flags.days }, spec, flags))
     return EXIT.done
   })
 }
 
-function planFor(run: InitContext, spec: MemberSpec | undefined, { remove, replaceCa }: InitFlags): Promise<InitPlan> {
-  if (spec !== undefined) return planAddition(run, spec)
-  if (remove !== undefined) return planRemoval(run, remove)
-  return replaceCa === undefined ? planUpdate(run) : planCaStep(run, replaceCa)
+function planFor(
+  context: InitContext,
+  spec: MemberSpec | undefined,
+  { remove, replaceCa }: InitFlags,
+): Promise<InitPlan> {
+  if (spec !== undefined) return planAddition(context, spec)
+  if (remove !== undefined) return planRemoval(context, remove)
+  return replaceCa === undefined ? planUpdate(context) : planCaStep(context, replaceCa)
 }

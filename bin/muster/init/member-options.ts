@@ -1,14 +1,19 @@
-/** Generates a member's `musterd.yaml` from the description, and preserves manual edits. */
+/**
+ * Generates a member's `musterd.yaml` from the cluster description (`admin/cluster.yaml`), and preserves manual edits.
+ *
+ * The record (`admin/cluster.json`) stores what was last written. Its field `seats` lists the members, and `isFounded` is true once the
+ * cluster has been bootstrapped.
+ */
 import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { readTextFile } from '../../../src/platform/text-file.ts'
-import { FOLDER_FILE, FOLDER_KEY } from '../../../src/server/config/config-file.ts'
+import { FOLDER_CONFIG_FILE, MEMBER_FOLDER_KEY } from '../../../src/server/config/config-file.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { printNotice } from '../cli/exit.ts'
 import type { AdminFolder } from './admin-folder.ts'
-import { DESCRIPTION_FILE, parseYamlDocument, setYamlValue, withErrorContext } from './description.ts'
-import { clientUrlOf, type MemberSpec, type MusterdOptions, peerUrlOf, urlOf, withoutTls } from './member-spec.ts'
+import { DESCRIPTION_FILE, parseYamlDocument, setYamlValue, withErrorContext } from './cluster-description.ts'
+import { clientUrlOf, httpsUrl, type MemberSpec, type MusterdOptions, peerUrlOf, withoutTls } from './member-spec.ts'
 import type { PendingFiles } from './pending-files.ts'
 
 const FILE_HEADER = `# Start this member with: musterd --config-file THIS-FOLDER
@@ -17,7 +22,7 @@ const FILE_HEADER = `# Start this member with: musterd --config-file THIS-FOLDER
 /** These options must be the same in all folders, and matter only to a member that has no data yet. */
 const BOOTSTRAP_OPTIONS = /^initial-(cluster|root)/
 
-const TLS_AND_LOGIN: MusterdOptions = {
+const TLS_AND_LOGIN_OPTIONS: MusterdOptions = {
   'require-login': 'true',
   'hold-mass-expiry': 'true',
   'cert-file': 'server.pem',
@@ -28,24 +33,24 @@ const TLS_AND_LOGIN: MusterdOptions = {
   'peer-client-cert-auth': 'true',
 }
 
-/** @param cluster `NAME=PEER_URL` of every member. */
-export function optionsFor(
+/** @param initialCluster `NAME=PEER_URL` of every member. */
+export function memberOptionsFor(
   { description, record }: AdminFolder,
   spec: MemberSpec,
-  cluster: readonly string[],
+  initialCluster: readonly string[],
 ): MusterdOptions {
-  const { isPlain } = description
+  const { allowsPlainHttp } = description
   const options = {
-    [FOLDER_KEY]: 'true',
-    ...addressesOf(spec, '::', isPlain),
-    'initial-cluster': cluster.toSorted().join(),
+    [MEMBER_FOLDER_KEY]: 'true',
+    ...addressOptionsOf(spec, '::', allowsPlainHttp),
+    'initial-cluster': initialCluster.toSorted().join(),
     'initial-cluster-state': record.isFounded === true ? 'existing' : 'new',
     'initial-cluster-token': record.clusterToken,
     'initial-root-token-hash': record.rootTokenHash,
     'update-peer-urls': 'true',
-    'enforce-login': `${!isPlain}`,
-    ...TLS_AND_LOGIN,
-    'require-login': `${!isPlain}`,
+    'enforce-login': `${!allowsPlainHttp}`,
+    ...TLS_AND_LOGIN_OPTIONS,
+    'require-login': `${!allowsPlainHttp}`,
     ...description.options,
     ...spec.options,
   }
@@ -59,40 +64,41 @@ export function optionsFor(
 }
 
 /** A manual edit is kept until the description changes that option. @returns whether a running member has to be restarted. */
-export async function updateOptions(
-  admin: AdminFolder,
+export async function updateOptionsFile(
+  adminFolder: AdminFolder,
   spec: MemberSpec,
   wanted: MusterdOptions,
   changes: PendingFiles,
 ): Promise<boolean> {
-  const path = join(admin.folderOf(spec), FOLDER_FILE)
-  const earlier = lastWrittenOptions(admin, spec)
+  const path = join(adminFolder.memberFolder(spec), FOLDER_CONFIG_FILE)
+  const lastWritten = lastWrittenOptions(adminFolder, spec)
   let text = (existsSync(path) && withErrorContext(path, () => readTextFile(path))) || formatOptions(wanted)
   const current = withErrorContext(path, () => parseYamlDocument(text))
-  const flags = Object.keys({ ...earlier, ...wanted })
+  const flags = Object.keys({ ...lastWritten, ...wanted })
   for (const flag of flags.filter((one) => current.get(one) !== wanted[one])) {
-    if (wanted[flag] !== earlier[flag] || BOOTSTRAP_OPTIONS.test(flag) || !current.has(flag))
+    if (wanted[flag] !== lastWritten[flag] || BOOTSTRAP_OPTIONS.test(flag) || !current.has(flag))
       text = withErrorContext(path, () => setYamlValue(text, [flag], wanted[flag]))
     else printNotice(`${path} keeps your own ${flag}. Put it into ${DESCRIPTION_FILE}, or delete its line`)
   }
   await changes.set(path, text)
-  return flags.some((flag) => wanted[flag] !== earlier[flag] && !BOOTSTRAP_OPTIONS.test(flag))
+  return flags.some((flag) => wanted[flag] !== lastWritten[flag] && !BOOTSTRAP_OPTIONS.test(flag))
 }
 
 function lastWrittenOptions({ record }: AdminFolder, { name }: MemberSpec): MusterdOptions {
   const spec = record.seats.find((one) => one.name === name)
   // Folders from the oldest releases have no record of the options.
   return (
-    record.options?.[name] ?? (spec === undefined ? {} : { ...addressesOf(spec, '0.0.0.0', false), ...TLS_AND_LOGIN })
+    record.options?.[name] ??
+    (spec === undefined ? {} : { ...addressOptionsOf(spec, '0.0.0.0', false), ...TLS_AND_LOGIN_OPTIONS })
   )
 }
 
-function addressesOf(spec: MemberSpec, anyAddress: string, isPlain: boolean): MusterdOptions {
+function addressOptionsOf(spec: MemberSpec, anyAddress: string, allowsPlainHttp: boolean): MusterdOptions {
   const listenUrls = (host: string, port: number): readonly string[] => {
     // A host name may resolve differently inside a container, so a member with a host name listens on all addresses.
     const hosts = spec.listen ?? [isIP(host) !== 0 || host === 'localhost' ? host : anyAddress]
-    const urls = hosts.map((one) => urlOf(one, port))
-    return [...urls, ...(isPlain ? urls.map(withoutTls) : [])]
+    const urls = hosts.map((one) => httpsUrl(one, port))
+    return [...urls, ...(allowsPlainHttp ? urls.map(withoutTls) : [])]
   }
   const clientUrls = listenUrls(spec.host, spec.clientPort)
   const peerUrls = listenUrls(spec.peerHost ?? spec.host, spec.peerPort)
@@ -100,15 +106,15 @@ function addressesOf(spec: MemberSpec, anyAddress: string, isPlain: boolean): Mu
   return {
     name: spec.name,
     'listen-client-urls': clientUrls.join(),
-    'advertise-client-urls': isPlain ? withoutTls(clientUrlOf(spec)) : clientUrlOf(spec),
+    'advertise-client-urls': allowsPlainHttp ? withoutTls(clientUrlOf(spec)) : clientUrlOf(spec),
     'listen-peer-urls': peerUrls.join(),
-    'initial-advertise-peer-urls': advertisedPeerUrl(spec, isPlain),
-    ...(isPlain && { 'allow-insecure-urls': plainUrls.join() }),
+    'initial-advertise-peer-urls': advertisedPeerUrl(spec, allowsPlainHttp),
+    ...(allowsPlainHttp && { 'allow-insecure-urls': plainUrls.join() }),
   }
 }
 
-export function advertisedPeerUrl(spec: MemberSpec, isPlain: boolean): string {
-  return isPlain ? withoutTls(peerUrlOf(spec)) : peerUrlOf(spec)
+export function advertisedPeerUrl(spec: MemberSpec, allowsPlainHttp: boolean): string {
+  return allowsPlainHttp ? withoutTls(peerUrlOf(spec)) : peerUrlOf(spec)
 }
 
 function formatOptions(options: MusterdOptions): string {

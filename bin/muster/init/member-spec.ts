@@ -54,10 +54,10 @@ export function appendSpec(earlier: readonly MemberSpec[], spec: MemberSpec): re
     spec.clientPort === spec.peerPort
   )
     throw new InvalidArgumentError('Expected two different ports from 1 to 65535.')
-  const clash = earlier.find((other) => isSameName(other, spec) || sharesPort(other, spec))
-  if (clash === undefined) return [...earlier, spec]
+  const conflicting = earlier.find((other) => isSameName(other, spec) || sharesPort(other, spec))
+  if (conflicting === undefined) return [...earlier, spec]
   throw new InvalidArgumentError(
-    `The member "${clash.name}" has this ${isSameName(clash, spec) ? 'name' : 'host and port'} already.`,
+    `The member "${conflicting.name}" has this ${isSameName(conflicting, spec) ? 'name' : 'host and port'} already.`,
   )
 }
 
@@ -67,18 +67,18 @@ export function isSameName(one: MemberSpec, other: MemberSpec): boolean {
 }
 
 export function clientUrlOf({ host, clientPort }: MemberSpec): string {
-  return urlOf(host, clientPort)
+  return httpsUrl(host, clientPort)
 }
 
 export function peerUrlOf({ host, peerHost = host, peerPort }: MemberSpec): string {
-  return urlOf(peerHost, peerPort)
+  return httpsUrl(peerHost, peerPort)
 }
 
 export function withoutTls(url: string): string {
   return url.replace('https:', 'http:')
 }
 
-export function urlOf(host: string, port: number): string {
+export function httpsUrl(host: string, port: number): string {
   return `https://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 

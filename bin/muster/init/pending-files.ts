@@ -1,16 +1,16 @@
-/** Collects the files that `muster init` will write, so that a mistake in the description leaves all of them unchanged. */
+/** Collects the files that `muster init` will write, so that a mistake in `admin/cluster.yaml` leaves all of them unchanged. */
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { ifMissing, replaceFile } from '../../../src/platform/replace-file.ts'
+import { replaceFile, undefinedIfMissing } from '../../../src/platform/replace-file.ts'
 import { readBytesAsync } from '../../../src/platform/text-file.ts'
 
-export const Mode = { folder: 0o700, secret: 0o600, public: 0o644 } as const
+export const FileMode = { folder: 0o700, secret: 0o600, public: 0o644 } as const
 
 export class PendingFiles {
   readonly #files = new Map<string, { readonly text: string; readonly mode: number }>()
 
   /** Queues a write, unless the file already has that text. @returns whether the text differs. */
-  async set(path: string, text: string, mode: number = Mode.public): Promise<boolean> {
+  async set(path: string, text: string, mode: number = FileMode.public): Promise<boolean> {
     if ((await readIfExists(path)) === text) return false
     this.#files.set(path, { text, mode })
     return true
@@ -33,13 +33,13 @@ export class PendingFiles {
 }
 
 export function readIfExists(path: string): Promise<string | undefined> {
-  return readBytesAsync(path).then(String, ifMissing)
+  return readBytesAsync(path).then(String, undefinedIfMissing)
 }
 
 /** Returns false if the folder already existed. */
 export async function makeFolder(path: string): Promise<boolean> {
-  if ((await mkdir(path, { recursive: true, mode: Mode.folder })) === undefined) return false
+  if ((await mkdir(path, { recursive: true, mode: FileMode.folder })) === undefined) return false
   // The folder holds private keys, and is often created inside a Git repository.
-  await replaceFile(join(path, '.gitignore'), '*\n', { mode: Mode.public })
+  await replaceFile(join(path, '.gitignore'), '*\n', { mode: FileMode.public })
   return true
 }

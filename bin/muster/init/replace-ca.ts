@@ -2,7 +2,7 @@
  * `muster init --replace-ca`: first all members and clients trust the new CAs, then the new CAs sign, and finally the old ones are dropped.
  *
  * A step may be repeated, and is refused until every member has loaded the files of the previous step. The operator has to check that the
- * clients have them too.
+ * clients have them too. `record.seats` lists the members for which files were written.
  */
 
 import { existsSync } from 'node:fs'
@@ -10,16 +10,16 @@ import { rm } from 'node:fs/promises'
 import { parseMetric } from '../../../src/attention/metric-samples.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { isAmong } from '../../../src/server/tls/chain.ts'
-import { NotReadyError, withRetry } from '../cluster/retry.ts'
+import { NotReadyError, retryWhileNotReady } from '../cluster/retry.ts'
 import type { AdminFolder } from './admin-folder.ts'
 import { CertificateAuthority, newCa } from './certificate-authority.ts'
-import { CA_NAMES, type CaName, defaultFiles } from './description.ts'
-import { hostsFor, type InitPlan, planFolders } from './folders.ts'
+import { CA_NAMES, type CaName, defaultCaFiles } from './cluster-description.ts'
+import { certificateHosts, type InitPlan, planFolders } from './folders.ts'
 import { clientUrlOf } from './member-spec.ts'
 import { type InitContext, planForCurrentMembers } from './membership.ts'
-import { Mode, PendingFiles, readIfExists } from './pending-files.ts'
+import { FileMode, PendingFiles, readIfExists } from './pending-files.ts'
 
-export const CA_STEPS = {
+export const CA_STEP_INSTRUCTIONS = {
   trust:
     'Give admin/ca.pem to all other clients. When every member and client has the new files, run: muster init --replace-ca sign',
   sign: 'When every member has the new files, run: muster init --replace-ca finish',
@@ -30,52 +30,55 @@ export const CA_STEPS = {
 /** Members check their files for changes once a second. */
 const RELOAD_TIMEOUT_MS = 5000
 
-export async function planCaStep(context: InitContext, step: keyof typeof CA_STEPS): Promise<InitPlan> {
-  const { admin, days } = context
+export async function planCaStep(context: InitContext, step: keyof typeof CA_STEP_INSTRUCTIONS): Promise<InitPlan> {
+  const { adminFolder, days } = context
   const isFirstStep = step === 'trust' || step === 'now'
-  if (isFirstStep && casBeingReplaced(admin).length === 0) await createNextCas(admin)
-  const next = await Promise.all(casBeingReplaced(admin).map((name) => readNextCa(admin, name)))
+  if (isFirstStep && casBeingReplaced(adminFolder).length === 0) await createNextCas(adminFolder)
+  const next = await Promise.all(casBeingReplaced(adminFolder).map((name) => readNextCa(adminFolder, name)))
   if (next.length === 0) throw new RangeError('no CA is being replaced: begin with muster init --replace-ca trust')
-  if (!isFirstStep) await withRetry({ wait: RELOAD_TIMEOUT_MS }, () => requireLoaded(context, next, step))
+  if (!isFirstStep)
+    await retryWhileNotReady({ wait: RELOAD_TIMEOUT_MS }, () => requireMembersLoadedCas(context, next, step))
   for (const ca of next) {
-    if (step === 'trust') await trust(admin, ca)
-    if (step === 'sign' || step === 'now') await install(admin, ca.name, 'key', ca.key)
-    if (step === 'finish' || step === 'now') await install(admin, ca.name, 'cert', ca.trusted.join(''))
+    if (step === 'trust') await addToTrustedCas(adminFolder, ca)
+    if (step === 'sign' || step === 'now') await installCaFile(adminFolder, ca.name, 'key', ca.key)
+    if (step === 'finish' || step === 'now') await installCaFile(adminFolder, ca.name, 'cert', ca.trusted.join(''))
   }
-  await admin.save(new PendingFiles())
-  const { changes, steps } = await (step === 'now' ? planFolders(admin, { days }) : planForCurrentMembers(context))
+  await adminFolder.save(new PendingFiles())
+  const { changes, instructions } = await (step === 'now'
+    ? planFolders(adminFolder, { days })
+    : planForCurrentMembers(context))
   if (step === 'finish' || step === 'now') {
-    for (const file of next.flatMap(({ name }) => Object.values(defaultFiles(`next-${name}`))))
-      await rm(admin.file(file))
+    for (const file of next.flatMap(({ name }) => Object.values(defaultCaFiles(`next-${name}`))))
+      await rm(adminFolder.filePath(file))
   }
-  return { changes, steps: [...steps, CA_STEPS[step]] }
+  return { changes, instructions: [...instructions, CA_STEP_INSTRUCTIONS[step]] }
 }
 
 /** Returns the CAs that have `next-` files. The operator may supply a replacement for one CA or for both. */
-function casBeingReplaced(admin: AdminFolder): readonly CaName[] {
+function casBeingReplaced(adminFolder: AdminFolder): readonly CaName[] {
   return CA_NAMES.filter((name) =>
-    Object.values(defaultFiles(`next-${name}`)).some((file) => existsSync(admin.file(file))),
+    Object.values(defaultCaFiles(`next-${name}`)).some((file) => existsSync(adminFolder.filePath(file))),
   )
 }
 
-async function createNextCas(admin: AdminFolder): Promise<void> {
+async function createNextCas(adminFolder: AdminFolder): Promise<void> {
   for (const name of CA_NAMES) {
-    const [{ cert, key }, files] = [await newCa(name), defaultFiles(`next-${name}`)]
-    await replaceFile(admin.file(files.key), key)
-    await replaceFile(admin.file(files.cert), cert, { mode: Mode.public })
+    const [{ cert, key }, files] = [await newCa(name), defaultCaFiles(`next-${name}`)]
+    await replaceFile(adminFolder.filePath(files.key), key)
+    await replaceFile(adminFolder.filePath(files.cert), cert, { mode: FileMode.public })
   }
 }
 
 /** Reads a replacement CA. It is refused before it is trusted if it cannot sign certificates for the members. */
-async function readNextCa(admin: AdminFolder, name: CaName): Promise<CertificateAuthority> {
-  const ca = await CertificateAuthority.read(name, admin.path, defaultFiles(`next-${name}`))
-  for (const spec of admin.description.specs)
-    await ca.issue({ name: spec.name, hosts: hostsFor(admin, spec, name), days: 1, earliestMs: 0 })
+async function readNextCa(adminFolder: AdminFolder, name: CaName): Promise<CertificateAuthority> {
+  const ca = await CertificateAuthority.read(name, adminFolder.path, defaultCaFiles(`next-${name}`))
+  for (const spec of adminFolder.description.memberSpecs)
+    await ca.issue({ name: spec.name, hosts: certificateHosts(adminFolder, spec, name), days: 1, notBeforeMinMs: 0 })
   return ca
 }
 
-async function trust(admin: AdminFolder, next: CertificateAuthority): Promise<void> {
-  const current = await admin.readCa(next.name)
+async function addToTrustedCas(adminFolder: AdminFolder, next: CertificateAuthority): Promise<void> {
+  const current = await adminFolder.readCa(next.name)
   // Members do not accept certificates signed directly by a CA above an intermediate (see `CertificateAuthority.issuers`).
   if (
     next.name === 'peer-ca' &&
@@ -85,27 +88,31 @@ async function trust(admin: AdminFolder, next: CertificateAuthority): Promise<vo
       'one of the two peer CAs has signed the other: use a new one that is not above or below the present one',
     )
   const added = next.trusted.filter((one) => !isAmong(one, current.trusted))
-  await install(admin, next.name, 'cert', [...current.trusted, ...added].join(''))
+  await installCaFile(adminFolder, next.name, 'cert', [...current.trusted, ...added].join(''))
 }
 
 /**
- * Writes to the default file in the `admin` folder, and backs up its old contents. The files that the description names are not
+ * Writes to the default file in the `admin` folder, and backs up its old contents. Other files that `cluster.yaml` names are not
  * overwritten, because they may be shared.
  */
-async function install(admin: AdminFolder, name: CaName, part: 'cert' | 'key', pem: string): Promise<void> {
-  const file = defaultFiles(name)[part]
-  const former = await readIfExists(admin.file(file))
-  if (former !== undefined && former !== pem) await replaceFile(admin.file(`former-${Date.now()}-${file}`), former)
-  await replaceFile(admin.file(file), pem, { isInternal: true, mode: part === 'key' ? Mode.secret : Mode.public })
-  if (admin.description[name][part] !== file) admin.edit([name, part], file)
+async function installCaFile(adminFolder: AdminFolder, name: CaName, part: 'cert' | 'key', pem: string): Promise<void> {
+  const file = defaultCaFiles(name)[part]
+  const previousPem = await readIfExists(adminFolder.filePath(file))
+  if (previousPem !== undefined && previousPem !== pem)
+    await replaceFile(adminFolder.filePath(`former-${Date.now()}-${file}`), previousPem)
+  await replaceFile(adminFolder.filePath(file), pem, {
+    isInternal: true,
+    mode: part === 'key' ? FileMode.secret : FileMode.public,
+  })
+  if (adminFolder.description[name][part] !== file) adminFolder.editDescription([name, part], file)
 }
 
-async function requireLoaded(
-  { admin, client }: InitContext,
+async function requireMembersLoadedCas(
+  { adminFolder, client }: InitContext,
   next: readonly CertificateAuthority[],
   step: 'sign' | 'finish',
 ): Promise<void> {
-  for (const spec of admin.record.seats) {
+  for (const spec of adminFolder.record.seats) {
     const { text } = await client.request('GET', '/metrics', { endpoint: clientUrlOf(spec) })
     const loaded = parseMetric(text, 'muster_ca_in_use')
     const hasLoaded = ({ name, signer }: CertificateAuthority): boolean =>
@@ -118,7 +125,7 @@ async function requireLoaded(
       )
     if (next.every(hasLoaded)) continue
     throw new NotReadyError(
-      `${spec.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${admin.folderOf(spec)} to ${spec.host}. It must run release 1.3.0 or newer`,
+      `${spec.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${adminFolder.memberFolder(spec)} to ${spec.host}. It must run release 1.3.0 or newer`,
     )
   }
 }

@@ -1,12 +1,14 @@
-/** Records the hash of root's new token in the members' folders, where a restore reads it. */
+/**
+ * Records the hash of root's new token in the folders that `muster init` wrote for the members (`record.seats`), where a restore reads it.
+ */
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { readTextFile } from '../../../src/platform/text-file.ts'
-import { FOLDER_FILE } from '../../../src/server/config/config-file.ts'
+import { FOLDER_CONFIG_FILE } from '../../../src/server/config/config-file.ts'
 import { FolderFile } from '../../../src/server/config/member-folder.ts'
 import { printNotice } from '../cli/exit.ts'
 import { AdminFolder, CONNECTION_FILE, RECORD_FILE } from './admin-folder.ts'
-import { setYamlValue } from './description.ts'
+import { setYamlValue } from './cluster-description.ts'
 import { ADMIN_FOLDER } from './member-spec.ts'
 import { PendingFiles } from './pending-files.ts'
 
@@ -19,16 +21,16 @@ export async function propagateRootToken(file: string): Promise<void> {
   )
     return
   try {
-    const admin = AdminFolder.open(directory)
-    const [changes, token] = [new PendingFiles(), admin.recordRootToken()]
-    for (const folder of admin.record.seats.map((spec) => admin.folderOf(spec))) {
-      const path = join(folder, FOLDER_FILE)
+    const adminFolder = AdminFolder.open(directory)
+    const [changes, token] = [new PendingFiles(), adminFolder.recordRootToken()]
+    for (const folder of adminFolder.record.seats.map((spec) => adminFolder.memberFolder(spec))) {
+      const path = join(folder, FOLDER_CONFIG_FILE)
       if (!existsSync(path)) continue
       const text = setYamlValue(readTextFile(path), ['initial-root-token-hash'], token.hash)
       await changes.set(path, setYamlValue(text, ['initial-cluster-state'], 'existing'))
       await changes.setJson(join(folder, FolderFile.rootToken), token)
     }
-    await admin.save(changes)
+    await adminFolder.save(changes)
     printNotice("copy the members' folders to their machines again, so that this token works after a restore")
   } catch (error) {
     printNotice(`run muster init, so that this token works after a restore: ${(error as Error).message}`)

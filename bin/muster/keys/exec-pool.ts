@@ -4,10 +4,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import process from 'node:process'
 import { printNotice } from '../cli/exit.ts'
-import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
+import { CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
 
 /** The highest value of `--parallel`. */
-export const RUNNING_MAX = 64
+export const PARALLEL_COMMANDS_MAX = 64
 
 /** The kernel's size limit for one `NAME=value`, without the terminating zero byte. */
 const VARIABLE_BYTES_MAX = 128 * 1024 - 1
@@ -35,7 +35,7 @@ export class ExecPool {
    */
   async start(key: string, variables: ChildEnv): Promise<void> {
     const problem = Object.entries(variables)
-      .map(([name, value = '']) => problemOf(name, value))
+      .map(([name, value = '']) => envVariableProblem(name, value))
       .find((each) => each !== undefined)
     if (problem !== undefined)
       return printNotice(
@@ -60,12 +60,12 @@ export class ExecPool {
     try {
       await once(child, 'spawn')
     } catch (error) {
-      throw new CommandFailed(STATUS.error, `exec: "${program}": ${reasonOf(error)}`)
+      throw new CommandFailed(ETCDCTL_EXIT.error, `exec: "${program}": ${reasonOf(error)}`)
     }
   }
 }
 
-function problemOf(name: string, value: string): string | undefined {
+function envVariableProblem(name: string, value: string): string | undefined {
   if (value.includes('\0')) return `${name} would have a zero byte`
   const bytes = Buffer.byteLength(name) + 1 + Buffer.byteLength(value)
   return bytes > VARIABLE_BYTES_MAX ? `${name} would have ${bytes} bytes, more than a process can be given` : undefined

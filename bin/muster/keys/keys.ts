@@ -11,12 +11,18 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { integer, withUnit } from '../cli/go-values.ts'
+import { allowTimeUnit, parseGoInteger } from '../cli/go-values.ts'
 import { hintLine } from '../cli/hints.ts'
 import { printNames } from '../cli/output.ts'
 import { EtcdctlCluster, type EtcdctlRequest, type EtcdctlResponse, parseJson } from '../etcdctl/cluster.ts'
-import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { CommandFailed, INVALID_JSON, keyCommandError, RequestFailed, STATUS } from '../etcdctl/failures.ts'
+import { addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import {
+  CommandFailed,
+  ETCDCTL_EXIT,
+  INVALID_JSON_MESSAGE,
+  keyCommandError,
+  RequestFailed,
+} from '../etcdctl/failures.ts'
 import { encodeParams, keyUrl, type UrlParams } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
 import { hintForKeyError } from './key-hints.ts'
@@ -38,57 +44,63 @@ interface KeyFlags extends ConnectionFlags {
   readonly p?: boolean
 }
 
-const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(parseTtl)] as const
+const TTL_OPTION = ['--ttl <SECONDS>', 'time to live; 0 never expires', allowTimeUnit(parseTtl)] as const
 
 export function addKeyCommands(program: Command): void {
-  addCommand(program, 'mk', 'create a key; fails if it exists', '<key> [value]')
+  addEtcdctlCommand(program, 'mk', 'create a key; fails if it exists', '<key> [value]')
     .option('--in-order', 'create a key in the directory <key>, named so that it sorts last')
-    .option(...TTL)
-    .addHelpText('after', examples('mk /lock mine --ttl 30', 'mk --in-order /queue job', 'echo job | muster mk /a'))
+    .option(...TTL_OPTION)
+    .addHelpText(
+      'after',
+      formatExamples('mk /lock mine --ttl 30', 'mk --in-order /queue job', 'echo job | muster mk /a'),
+    )
     .action(keyAction(create))
-  addCommand(program, 'mkdir', 'create a directory; fails if it exists', '<key>')
-    .option(...TTL)
-    .addHelpText('after', examples('mkdir /services', 'mkdir /sessions/1 --ttl 60'))
+  addEtcdctlCommand(program, 'mkdir', 'create a directory; fails if it exists', '<key>')
+    .option(...TTL_OPTION)
+    .addHelpText('after', formatExamples('mkdir /services', 'mkdir /sessions/1 --ttl 60'))
     .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, 'false')))
-  addCommand(program, 'rm', 'remove a key or a directory', '<key>')
+  addEtcdctlCommand(program, 'rm', 'remove a key or a directory', '<key>')
     .option('--dir', 'allow removing an empty directory')
     .option('-r, --recursive', 'remove a directory with everything in it')
     .option('--with-value <VALUE>', 'only if the key has this value', parsePrevValue)
     .option('--with-index <INDEX>', 'only if the key was last modified at this index', parsePrevIndex)
-    .addHelpText('after', examples('rm /a', 'rm /services -r', 'rm /lock --with-value mine'))
+    .addHelpText('after', formatExamples('rm /a', 'rm /services -r', 'rm /lock --with-value mine'))
     .action(keyAction(remove))
-  addCommand(program, 'rmdir', 'remove a key or an empty directory', '<key>')
-    .addHelpText('after', examples('rmdir /services'))
+  addEtcdctlCommand(program, 'rmdir', 'remove a key or an empty directory', '<key>')
+    .addHelpText('after', formatExamples('rmdir /services'))
     .action(keyAction((cluster, key, flags) => remove(cluster, key, { ...flags, dir: true })))
-  addCommand(program, 'get', 'print the value of a key', '<key>')
+  addEtcdctlCommand(program, 'get', 'print the value of a key', '<key>')
     .option('--sort', 'sort by name')
     .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
-    .addHelpText('after', examples('get /a', 'get /a --quorum', '-o json get /a'))
+    .addHelpText('after', formatExamples('get /a', 'get /a --quorum', '-o json get /a'))
     .action(keyAction(get))
-  addCommand(program, 'ls', 'list a directory', '[key]')
+  addEtcdctlCommand(program, 'ls', 'list a directory', '[key]')
     .option('--sort', 'sort by name')
     .option('-r, --recursive', 'list subdirectories too')
     .option('-p', 'append a slash to directories')
     .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
-    .addHelpText('after', examples('ls', 'ls /services -r -p --sort'))
+    .addHelpText('after', formatExamples('ls', 'ls /services -r -p --sort'))
     .action(keyAction(list, '/'))
-  addCommand(program, 'set', 'set the value of a key', '<key> [value]')
-    .option(...TTL)
+  addEtcdctlCommand(program, 'set', 'set the value of a key', '<key> [value]')
+    .option(...TTL_OPTION)
     .option('--swap-with-value <VALUE>', 'only if the key has this value', parsePrevValue)
     .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', parsePrevIndex)
-    .addHelpText('after', examples('set /a 1', 'set /a --ttl 30 <file', 'set /a 2 --swap-with-value 1', 'set -- /a -5'))
+    .addHelpText(
+      'after',
+      formatExamples('set /a 1', 'set /a --ttl 30 <file', 'set /a 2 --swap-with-value 1', 'set -- /a -5'),
+    )
     .action(keyAction(set))
-  addCommand(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
-    .option(...TTL)
-    .addHelpText('after', examples('setdir /services'))
+  addEtcdctlCommand(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
+    .option(...TTL_OPTION)
+    .addHelpText('after', formatExamples('setdir /services'))
     .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, undefined)))
-  addCommand(program, 'update', 'change the value of a key; fails if it is missing', '<key> [value]')
-    .option(...TTL)
-    .addHelpText('after', examples('update /a 2'))
+  addEtcdctlCommand(program, 'update', 'change the value of a key; fails if it is missing', '<key> [value]')
+    .option(...TTL_OPTION)
+    .addHelpText('after', formatExamples('update /a 2'))
     .action(keyAction(update))
-  addCommand(program, 'updatedir', 'change the TTL of a directory', '<key>')
-    .option(...TTL)
-    .addHelpText('after', examples('updatedir /sessions/1 --ttl 60'))
+  addEtcdctlCommand(program, 'updatedir', 'change the TTL of a directory', '<key>')
+    .option(...TTL_OPTION)
+    .addHelpText('after', formatExamples('updatedir /sessions/1 --ttl 60'))
     .action(keyAction((cluster, key, flags) => putDirectory(cluster, key, flags, 'true')))
 }
 
@@ -102,7 +114,7 @@ function keyAction(handler: KeyHandler, keyDefault?: string): ReturnType<typeof 
     const key = cmd.args[0] ?? keyDefault
     if (key === undefined)
       throw new CommandFailed(
-        STATUS.error,
+        ETCDCTL_EXIT.error,
         'Error:  key required',
         hintLine(`usage: muster ${cmd.name()} ${cmd.usage()}`),
       )
@@ -110,8 +122,11 @@ function keyAction(handler: KeyHandler, keyDefault?: string): ReturnType<typeof 
       await handler(cluster, key, flags, cmd.args)
     } catch (error) {
       const advice = error instanceof RequestFailed ? hintForKeyError(cmd.name(), error.message) : undefined
-      if (advice === undefined) throw keyCommandError(STATUS.refused, error)
-      throw new CommandFailed(STATUS.refused, keyCommandError(STATUS.refused, error).message + hintLine(advice))
+      if (advice === undefined) throw keyCommandError(ETCDCTL_EXIT.refused, error)
+      throw new CommandFailed(
+        ETCDCTL_EXIT.refused,
+        keyCommandError(ETCDCTL_EXIT.refused, error).message + hintLine(advice),
+      )
     }
   })
 }
@@ -169,7 +184,7 @@ async function get(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Promi
   const { event, index } = await read(cluster, key, flags)
   if (event.node.dir === true)
     throw new CommandFailed(
-      STATUS.error,
+      ETCDCTL_EXIT.error,
       `${event.node.key ?? ''}: is a directory`,
       hintLine('muster ls lists a directory'),
     )
@@ -188,9 +203,9 @@ async function list(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Prom
   printNames(lines)
 }
 
-function collectNames(node: NodeJson, slash: boolean, lines: string[]): void {
-  lines.push(`${node.key ?? ''}${slash && node.dir === true ? '/' : ''}`)
-  for (const child of node.nodes ?? []) collectNames(child, slash, lines)
+function collectNames(node: NodeJson, appendsSlash: boolean, lines: string[]): void {
+  lines.push(`${node.key ?? ''}${appendsSlash && node.dir === true ? '/' : ''}`)
+  for (const child of node.nodes ?? []) collectNames(child, appendsSlash, lines)
 }
 
 interface KeyResult {
@@ -203,7 +218,7 @@ async function read(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Prom
   const response = await cluster.send({ method: 'GET', target: keyUrl(key, query) })
   // Use status 5 for a stale "not found", because a script may take status 4 as proof that the key does not exist.
   if (response.status === 404 && response.isStale && flags.allowStale !== true)
-    throw new CommandFailed(STATUS.unhealthy, `Error:  ${formatKeyError(response.text)}`)
+    throw new CommandFailed(ETCDCTL_EXIT.unhealthy, `Error:  ${formatKeyError(response.text)}`)
   return parseKeyResponse(response)
 }
 
@@ -236,7 +251,7 @@ function parseKeyResponse({ status, index, text }: EtcdctlResponse): KeyResult {
 export function parseEvent(text: string): EventJson {
   if (text === '') throw new RequestFailed('client: response body is empty')
   const event = parseJson(text) as EventJson | null
-  if (typeof event?.action !== 'string') throw new RequestFailed(INVALID_JSON)
+  if (typeof event?.action !== 'string') throw new RequestFailed(INVALID_JSON_MESSAGE)
   return { ...event, node: event.node ?? {} }
 }
 
@@ -255,14 +270,14 @@ function parsePrevValue(text: string): string {
 
 /** Rejects index 0, which etcdctl treats as no condition. */
 function parsePrevIndex(text: string): number {
-  const index = integer(text)
+  const index = parseGoInteger(text)
   if (index < 1) throw new InvalidArgumentError('no key has that index. To write only a new key, use muster mk')
   return index
 }
 
 /** Rejects a negative TTL. etcdctl treats it as no TTL, so a key that should already have expired would stay forever. */
 function parseTtl(text: string): number {
-  const seconds = integer(text)
+  const seconds = parseGoInteger(text)
   if (seconds < 0) throw new InvalidArgumentError('a TTL is not negative')
   return seconds
 }
@@ -288,7 +303,7 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
     bytes += chunk.length
     if (bytes > STDIN_BYTES_MAX)
       throw new CommandFailed(
-        STATUS.error,
+        ETCDCTL_EXIT.error,
         `Error:  value is longer than ${STDIN_BYTES_MAX} bytes`,
         hintLine('no member takes so much; split what is on standard input over several keys'),
       )
@@ -296,7 +311,7 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
   }
   if (bytes === 0)
     throw new CommandFailed(
-      STATUS.error,
+      ETCDCTL_EXIT.error,
       'Error:  value required',
       hintLine('give the value after the key, separated by a space, or on standard input'),
     )
@@ -308,7 +323,7 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
 /** The API returns values in JSON, which would replace invalid UTF-8 bytes. */
 function notUtf8Error(advice: string): CommandFailed {
   return new CommandFailed(
-    STATUS.error,
+    ETCDCTL_EXIT.error,
     'Error:  value is not UTF-8, so it could not be read back',
     hintLine(`encode binary data with base64. ${advice}`),
   )

@@ -26,10 +26,12 @@ export async function* watchWithResync(
   { afterIndex = 0, recursive = false }: { readonly afterIndex?: number; readonly recursive?: boolean },
 ): AsyncGenerator<EventJson> {
   let listing = await readKeys(client, key, { recursive, quorum: false })
-  // An index from the user may lie in the future. An index that was read cannot, so with `after` the watch can detect a store whose index
-  // went backwards.
+  // An index from the user may lie in the future, so it is passed as `from`. The listing's index cannot, so it is passed as `after`, with
+  // which the watch detects a store whose index went backwards.
   let start: WatchOptions = afterIndex > 0 ? { from: afterIndex + 1 } : { after: listing }
-  let known = knownOf(listing.nodes.filter(({ modifiedIndex = 0 }) => afterIndex <= 0 || modifiedIndex <= afterIndex))
+  let known = indexesByKey(
+    listing.nodes.filter(({ modifiedIndex = 0 }) => afterIndex <= 0 || modifiedIndex <= afterIndex),
+  )
   while (!client.closed.aborted) {
     for await (const item of client.watch(key, { ...start, recursive })) {
       if (item.kind === 'resync') break
@@ -38,7 +40,7 @@ export async function* watchWithResync(
     printNotice('resync: changes were lost, so the command runs for each key that differs now')
     listing = await readKeys(client, key, { recursive, quorum: true })
     yield* diffEvents(known, listing)
-    known = knownOf(listing.nodes)
+    known = indexesByKey(listing.nodes)
     start = { after: listing }
   }
 }
@@ -81,7 +83,7 @@ function* trackEvent(known: KnownKeys, event: EventJson): Generator<EventJson> {
 
 /** Yields a `delete` for each key that is gone, then a `set` for each key that differs, oldest first. */
 function* diffEvents(known: KnownKeys, { nodes, index }: KeyListing): Generator<EventJson> {
-  const present = knownOf(nodes)
+  const present = indexesByKey(nodes)
   for (const key of known.keys()) if (!present.has(key)) yield { action: 'delete', node: { key, modifiedIndex: index } }
   for (const node of nodes.toSorted((a, b) => (a.modifiedIndex ?? 0) - (b.modifiedIndex ?? 0)))
     if (known.get(node.key ?? '') !== node.modifiedIndex) yield { action: 'set', node }
@@ -91,6 +93,6 @@ function keysIn(node: NodeJson): readonly NodeJson[] {
   return node.dir === true ? (node.nodes ?? []).flatMap(keysIn) : [node]
 }
 
-function knownOf(nodes: readonly NodeJson[]): KnownKeys {
+function indexesByKey(nodes: readonly NodeJson[]): KnownKeys {
   return new Map(nodes.map(({ key = '', modifiedIndex = 0 }) => [key, modifiedIndex]))
 }

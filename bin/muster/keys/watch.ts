@@ -15,14 +15,14 @@ import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
 import { printNotice } from '../cli/exit.ts'
-import { integer } from '../cli/go-values.ts'
+import { parseGoInteger } from '../cli/go-values.ts'
 import { print, printNames } from '../cli/output.ts'
 import { EtcdctlCluster } from '../etcdctl/cluster.ts'
-import { addCommand, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { CommandFailed, keyCommandError, RequestFailed, STATUS } from '../etcdctl/failures.ts'
+import { addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { CommandFailed, ETCDCTL_EXIT, keyCommandError, RequestFailed } from '../etcdctl/failures.ts'
 import { keyUrl } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
-import { ExecPool, RUNNING_MAX } from './exec-pool.ts'
+import { ExecPool, PARALLEL_COMMANDS_MAX } from './exec-pool.ts'
 import { formatKeyError, parseEvent } from './keys.ts'
 import { watchWithResync } from './resyncing-watch.ts'
 
@@ -39,7 +39,7 @@ interface ExecFlags extends WatchFlags {
 }
 
 const UNAUTHORIZED_MESSAGE = '110: The request requires user authentication (Insufficient credentials) [0]'
-const AFTER_INDEX = ['--after-index <INDEX>', 'start with the first change after this index', integer] as const
+const AFTER_INDEX = ['--after-index <INDEX>', 'start with the first change after this index', parseGoInteger] as const
 
 const WATCH_HELP = `
 With --forever the watch survives the failure of members. If it was disconnected for so long that changes were lost, it says
@@ -50,14 +50,14 @@ The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VA
 for each change, in order and one at a time. If changes were lost, it runs for each key that differs now, as "set" or "delete".`
 
 export function addWatchCommands(program: Command): void {
-  addCommand(program, 'watch', 'print the next change of a key, or every change', '<key>')
+  addEtcdctlCommand(program, 'watch', 'print the next change of a key, or every change', '<key>')
     .option('-f, --forever', 'print every change, until Ctrl-C')
     .option(...AFTER_INDEX)
     .option('-r, --recursive', 'include the keys below it')
     .addHelpText('after', WATCH_HELP)
-    .addHelpText('after', examples('watch /a', 'watch / -r -f -o json', 'watch /a --after-index 1234'))
+    .addHelpText('after', formatExamples('watch /a', 'watch / -r -f -o json', 'watch /a --after-index 1234'))
     .action(etcdctlAction(watch))
-  addCommand(program, 'exec-watch', 'run a command for each change of a key', '<key> -- <command> [args...]', {
+  addEtcdctlCommand(program, 'exec-watch', 'run a command for each change of a key', '<key> -- <command> [args...]', {
     keepsSeparator: true,
   })
     .option(...AFTER_INDEX)
@@ -65,12 +65,12 @@ export function addWatchCommands(program: Command): void {
     .option(
       '--parallel <COUNT>',
       'run so many at a time; an older change may then finish last',
-      wholeNumber(1, RUNNING_MAX),
+      wholeNumber(1, PARALLEL_COMMANDS_MAX),
       1,
     )
     .option('--no-value', 'leave ETCD_WATCH_VALUE out, for values that are large or secret')
     .addHelpText('after', EXEC_HELP)
-    .addHelpText('after', examples("exec-watch -r /services -- sh -c 'echo $ETCD_WATCH_KEY'"))
+    .addHelpText('after', formatExamples("exec-watch -r /services -- sh -c 'echo $ETCD_WATCH_KEY'"))
     .action(etcdctlAction(execWatch))
 }
 
@@ -78,7 +78,7 @@ async function watch(cmd: Command): Promise<void> {
   const flags: WatchFlags = cmd.optsWithGlobals()
   await using cluster = await EtcdctlCluster.open(flags)
   const [key] = cmd.args
-  if (key === undefined) throw new CommandFailed(STATUS.error, 'Error:  key required')
+  if (key === undefined) throw new CommandFailed(ETCDCTL_EXIT.error, 'Error:  key required')
   process.once('SIGINT', () => process.exit(0))
   if (flags.forever !== true) {
     await printNext(cluster, key, flags)
@@ -117,7 +117,7 @@ async function printNext(cluster: EtcdctlCluster, key: string, flags: WatchFlags
       return
     }
   } catch (error) {
-    throw keyCommandError(STATUS.refused, error)
+    throw keyCommandError(ETCDCTL_EXIT.refused, error)
   }
 }
 
@@ -131,16 +131,16 @@ async function execWatch(cmd: Command): Promise<void> {
   await using cluster = await EtcdctlCluster.open(flags)
   const { key, argv } = keyAndCommand(cmd.args)
   process.once('SIGINT', () => process.exit(0))
-  const children = new ExecPool(argv, flags.parallel)
+  const execPool = new ExecPool(argv, flags.parallel)
   await withWatchClient(cluster, async (client) => {
     for await (const { action, node } of watchWithResync(client, key, flags)) {
-      const { key: changed = '', value = '', modifiedIndex = 0 } = node
-      if (node.dir === true) process.stderr.write(`Ignored dir ${printable(changed)} change\n`)
+      const { key: changedKey = '', value = '', modifiedIndex = 0 } = node
+      if (node.dir === true) process.stderr.write(`Ignored dir ${printable(changedKey)} change\n`)
       else {
-        await children.start(changed, {
+        await execPool.start(changedKey, {
           ETCD_WATCH_ACTION: action,
           ETCD_WATCH_MODIFIED_INDEX: `${modifiedIndex}`,
-          ETCD_WATCH_KEY: changed,
+          ETCD_WATCH_KEY: changedKey,
           ETCD_WATCH_VALUE: flags.value ? value : undefined,
         })
       }
@@ -152,11 +152,11 @@ async function execWatch(cmd: Command): Promise<void> {
 function keyAndCommand(args: readonly string[]): { readonly key: string; readonly argv: readonly string[] } {
   const [first, second] = args
   if (first === undefined || second === undefined || (second === '--' && args.length === 2)) {
-    throw new CommandFailed(STATUS.error, 'Error:  key and command to exec required')
+    throw new CommandFailed(ETCDCTL_EXIT.error, 'Error:  key and command to exec required')
   }
   if (second === '--') return { key: first, argv: args.slice(2) }
   if (args.indexOf('--') > 1)
-    throw new CommandFailed(STATUS.error, 'Error:  too many arguments: exec-watch takes one key')
+    throw new CommandFailed(ETCDCTL_EXIT.error, 'Error:  too many arguments: exec-watch takes one key')
   return { key: args.at(-1) as string, argv: args.slice(0, -1) }
 }
 
@@ -170,8 +170,8 @@ async function withWatchClient(cluster: EtcdctlCluster, loop: (client: MusterCli
   } catch (error) {
     // Use etcdctl's wording.
     if (error instanceof ApiError && error.status === 401)
-      throw keyCommandError(STATUS.refused, new RequestFailed(UNAUTHORIZED_MESSAGE))
-    throw keyCommandError(STATUS.refused, error)
+      throw keyCommandError(ETCDCTL_EXIT.refused, new RequestFailed(UNAUTHORIZED_MESSAGE))
+    throw keyCommandError(ETCDCTL_EXIT.refused, error)
   }
 }
 

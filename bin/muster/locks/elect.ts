@@ -1,7 +1,8 @@
 /**
  * `muster elect NAME ID`: joins a leader election. It runs a command while it is the leader, or prints its role whenever that changes.
  *
- * The election is implemented in `src/client/coordination/`, and `held-command.ts` runs the command.
+ * The election is implemented in `src/client/coordination/`, and `command-under-lock.ts` runs the command. `fence` is a fencing token: a
+ * number that grows from leader to leader.
  */
 
 import process from 'node:process'
@@ -9,10 +10,16 @@ import type { Command } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { Election } from '../../../src/client/coordination/election.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
-import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions, wholeSeconds } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
-import { HELD_EXIT, HELD_HELP, HeldCommandRunner, pathOf, reportAcquireFailure } from './held-command.ts'
+import {
+  CommandUnderLockRunner,
+  LOCK_EXIT,
+  LOCK_EXIT_HELP,
+  nameToPath,
+  reportAcquireFailure,
+} from './command-under-lock.ts'
 
 interface ElectFlags extends ConnectionFlags {
   /** Seconds. */
@@ -28,7 +35,7 @@ number that grows from leader to leader.
 
 Without a COMMAND: prints a line whenever this candidate's role changes, "follower" or "leader FENCE", until it is stopped.
 With --listen: prints a line whenever the leader changes, "ID FENCE", or "-" while nobody leads, without being a candidate.
-${HELD_HELP}
+${LOCK_EXIT_HELP}
 
 Examples:
   muster elect scheduler $(hostname) -- ./scheduler
@@ -49,7 +56,7 @@ export function addElect(program: Command): void {
       async (name: string, id: string | undefined, command: readonly string[], _options: object, self: Command) => {
         const flags: ElectFlags = self.optsWithGlobals()
         if ((id === undefined) === (flags.listen !== true)) self.error('error: give an ID, or --listen')
-        process.exitCode = await run(pathOf(name), id, command, flags)
+        process.exitCode = await run(nameToPath(name), id, command, flags)
       },
     )
 }
@@ -60,9 +67,9 @@ async function run(
   command: readonly string[],
   flags: ElectFlags,
 ): Promise<number> {
-  const runner = new HeldCommandRunner()
+  const runner = new CommandUnderLockRunner()
   try {
-    await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: outageHooks() })
+    await using client = new MusterClient({ ...(await resolveClientOptions(flags)), hooks: outageHooks() })
     const election = new Election(client, path)
     const { signal } = runner
     if (id === undefined) return await printLeaders(election, signal)
@@ -110,12 +117,12 @@ function runWhileLeader(
   id: string,
   command: readonly string[],
   ttl: number,
-  runner: HeldCommandRunner,
+  runner: CommandUnderLockRunner,
 ): Promise<number> {
   const work = async ({ signal, fence }: { readonly signal: AbortSignal; readonly fence: number }): Promise<number> => {
     const env = { MUSTER_ELECT_NAME: election.path, MUSTER_ELECT_ID: id, MUSTER_ELECT_FENCE: `${fence}` }
     const status = await runner.run({ signal, ttl, command, env })
-    if (status === HELD_EXIT.lost && signal.aborted) {
+    if (status === LOCK_EXIT.lost && signal.aborted) {
       printNotice(`no longer the leader of "${election.path}", the command was ended: ${formatError(signal.reason)}`)
     }
     return status

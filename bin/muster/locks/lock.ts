@@ -1,7 +1,7 @@
 /**
  * `muster lock NAME -- COMMAND…`: runs a command under a cluster-wide lock, so that it runs on only one machine at a time.
  *
- * The lock is implemented in `src/client/coordination/`, and `held-command.ts` runs the command.
+ * The lock is implemented in `src/client/coordination/`, and `command-under-lock.ts` runs the command.
  */
 
 import process from 'node:process'
@@ -10,10 +10,16 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { acquireLock, type Lock } from '../../../src/client/coordination/lock.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
-import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions, wholeSeconds } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
-import { timeMs } from '../cli/go-values.ts'
-import { HELD_EXIT, HELD_HELP, HeldCommandRunner, pathOf, reportAcquireFailure } from './held-command.ts'
+import { parseTimeMs } from '../cli/go-values.ts'
+import {
+  CommandUnderLockRunner,
+  LOCK_EXIT,
+  LOCK_EXIT_HELP,
+  nameToPath,
+  reportAcquireFailure,
+} from './command-under-lock.ts'
 
 interface LockFlags extends ConnectionFlags {
   /** Seconds. */
@@ -30,7 +36,7 @@ environment. If the lock is lost, the command gets TERM, and KILL after a tenth 
 After a machine has slept or a process was paused, a command may run on for a moment although somebody else has the lock.
 To be safe, send MUSTER_LOCK_FENCE with each of its writes, and let the receiver refuse numbers lower than the highest
 it has seen. The number grows from holder to holder.
-${HELD_HELP}
+${LOCK_EXIT_HELP}
 
 Examples:
   muster lock nightly -- ./backup.sh
@@ -44,26 +50,26 @@ export function addLock(program: Command): void {
     .argument('<NAME>', 'name of the lock, a path such as /jobs/mail')
     .argument('<COMMAND...>', 'the command to run, after --')
     .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeSeconds(1, 86_400), 10)
-    .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', timeMs)
+    .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', parseTimeMs)
     .option('-q, --quiet', 'print nothing while waiting')
     .addHelpText('after', HELP)
     .action(async (name: string, command: readonly string[], _options: object, self: Command) => {
-      process.exitCode = await run(pathOf(name), command, self.optsWithGlobals())
+      process.exitCode = await run(nameToPath(name), command, self.optsWithGlobals())
     })
 }
 
 async function run(path: string, command: readonly string[], flags: LockFlags): Promise<number> {
-  const runner = new HeldCommandRunner()
+  const runner = new CommandUnderLockRunner()
   try {
-    await using client = new MusterClient(await connectionOf(flags))
+    await using client = new MusterClient(await resolveClientOptions(flags))
     const lock = await acquire(client, path, flags, runner.signal)
     if (lock === undefined) {
       printNotice(`the lock "${path}" could not be had in time`)
-      return HELD_EXIT.timedOut
+      return LOCK_EXIT.timedOut
     }
     const env = { MUSTER_LOCK_NAME: path, MUSTER_LOCK_FENCE: `${lock.fence}`, MUSTER_LOCK_KEY: lock.key }
     const status = await runner.run({ signal: lock.signal, ttl: flags.ttl, command, env })
-    if (status === HELD_EXIT.lost && lock.signal.aborted) {
+    if (status === LOCK_EXIT.lost && lock.signal.aborted) {
       printNotice(`the lock "${path}" was lost, the command was ended: ${formatError(lock.signal.reason)}`)
     }
     await lock.unlock()

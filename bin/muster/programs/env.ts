@@ -11,21 +11,21 @@ import { MusterClient } from '../../../src/client/client.ts'
 import type { Log } from '../../../src/platform/logger.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
-import { allowCachedOption, cacheOf, cacheOption } from '../cli/cache-flag.ts'
-import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
+import { allowCachedOption, cacheOption, createStateCache } from '../cli/cache-flag.ts'
+import { type ConnectionFlags, keyPath, resolveClientOptions } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
-import { supervisorOf } from './configured-program.ts'
-import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
+import { addGroupOptions, GROUP_HELP, type GroupFlags, joinGroupIfGiven } from './group-flags.ts'
 import {
+  allowedMissingPrefixes,
   collectPaths,
   type EnvironmentFlags,
   environmentOptions,
   type KillFlags,
   killOptions,
-  optionalPrefixes,
   parseDurationFlag,
   parseSignalFlag,
 } from './program-flags.ts'
+import { createSupervisor } from './program-supervisor.ts'
 import { FORWARDED_SIGNALS, SignalHandlers } from './signals.ts'
 
 interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags, EnvironmentFlags {
@@ -94,37 +94,47 @@ async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly 
   if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
     throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')
   const { wait, upcase } = flags
-  const optional = optionalPrefixes(flags, prefixes)
+  const optional = allowedMissingPrefixes(flags, prefixes)
   const isInGroup = flags.group !== undefined
-  const supervisor = supervisorOf(flags, argv, log)
+  const supervisor = createSupervisor(flags, argv, log)
   const signal = flags.restart === true ? undefined : flags.signal
   const onChange = async (variables: NodeJS.ProcessEnv, index?: number): Promise<void> => {
     supervisor.env = { ...(flags.pristine !== true && process.env), ...variables }
-    if (supervisor.starts === 0) return supervisor.start()
+    if (supervisor.startCount === 0) return supervisor.start()
     log.info({ index, signal }, `keys have changed: ${signal === undefined ? 'restarting' : 'signalling'} the command`)
     await (signal === undefined ? supervisor.start() : supervisor.reload(signal))
   }
-  const connection = await connectionOf(flags)
+  const connection = await resolveClientOptions(flags)
   using signals = new SignalHandlers()
-  signals.stop(supervisor, () => supervisor.force('SIGKILL'))
+  signals.onStopSignal(supervisor, () => supervisor.forceStop('SIGKILL'))
   signals.on(FORWARDED_SIGNALS, (forwarded) => supervisor.forwardSignal(forwarded))
-  await using cache = cacheOf(flags, 'env', prefixes, log, connection)
+  await using cache = createStateCache(flags, 'env', prefixes, log, connection)
   const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
-  const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })
-  const store = new StoreHealth(log, cache)
-  await using client = new MusterClient({ ...connection, logger: log, hooks: store.hooks })
+  const env = new EnvFollower({
+    cache,
+    prefixes,
+    optionalPrefixes: optional,
+    isInGroup,
+    upcase,
+    splayMs,
+    wait,
+    onChange,
+    log,
+  })
+  const storeHealth = new StoreHealth(log, cache)
+  await using client = new MusterClient({ ...connection, logger: log, hooks: storeHealth.hooks })
   const source = new DocumentSource(client, log)
-  const group = groupOf(flags, { client, supervisor, wait, log })
+  const group = joinGroupIfGiven(flags, { client, supervisor, wait, log })
   if (flags.onetime === true) {
     const keys = new FetchedKeys(source)
-    await keys.prepare(prefixes, supervisor.ending)
-    if (supervisor.ending.aborted) return 1
-    await onChange(env.once(keys))
+    await keys.prepare(prefixes, supervisor.shutdownSignal)
+    if (supervisor.shutdownSignal.aborted) return 1
+    await onChange(env.readOnce(keys))
     return await supervisor.done
   }
   const follower = new PathFollower(source, log)
   await follower.follow(new Set(prefixes))
-  env.follow(follower, group?.stage(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.ending)
+  env.follow(follower, group?.attach(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.shutdownSignal)
   const status = await supervisor.done
   await group?.close()
   await follower.close()

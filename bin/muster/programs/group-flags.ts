@@ -1,4 +1,4 @@
-/** The rollout group options, with which instances of `muster run`, `render` and `env` apply a change in turn. */
+/** The options of a rollout group: instances of `muster run`, `render` or `env` that apply a configuration change one after another. */
 
 import { hostname } from 'node:os'
 import process from 'node:process'
@@ -7,8 +7,8 @@ import { type HealthCheck, resolveCheck } from '../../../src/agents/register/che
 import { listCheckForms, usesInstanceAddress } from '../../../src/agents/register/checks/kinds.ts'
 import { type GroupOptions, RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
-import { groupName } from '../config/group-name.ts'
-import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
+import { parseGroupName } from '../config/group-name.ts'
+import { addHealthOptions, type CheckFlags, checkOptionsOf } from '../services/check-flags.ts'
 import { collectPaths, parseDurationFlag } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
@@ -22,10 +22,10 @@ export interface GroupFlags extends CheckFlags {
 }
 
 export const SETTLE_MS_DEFAULT = 10_000
-export const START_MS_DEFAULT = 30_000
+export const START_TIMEOUT_MS_DEFAULT = 30_000
 /** Seconds. */
 export const CHECK_DEFAULTS = { interval: 1, timeout: 5 } as const
-const SHARE_DEFAULT = 0.25
+const BATCH_FRACTION_DEFAULT = 0.25
 const NAME_CHARS_MAX = 200
 
 export const GROUP_HELP = `
@@ -35,7 +35,11 @@ CHECK is ${listCheckForms(false)}. See muster rollout status.`
 
 export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): void {
   command
-    .option('--group <NAME>', 'rollout group: the copies of a program that get a change one after another', groupName)
+    .option(
+      '--group <NAME>',
+      'rollout group: the copies of a program that get a change one after another',
+      parseGroupName,
+    )
     .option('--name <NAME>', `name of this copy in muster rollout status (default: ${defaultName})`)
     .option(
       '--settle <DURATION>',
@@ -52,10 +56,10 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
   addHealthOptions(command, '1s')
 }
 
-type GroupDependencies = Omit<GroupOptions, 'group' | 'name' | 'share' | 'live' | 'settleMs' | 'ttlSeconds'>
+type GroupDependencies = Omit<GroupOptions, 'group' | 'name' | 'batchFraction' | 'live' | 'settleMs' | 'ttlSeconds'>
 
 /** Returns undefined without `--group`. @throws Error when other flags require `--group`. */
-export function groupOf(flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup | undefined {
+export function joinGroupIfGiven(flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup | undefined {
   if (flags.group !== undefined) return joinGroup(flags.group, flags, dependencies)
   if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
     return undefined
@@ -65,7 +69,7 @@ export function groupOf(flags: GroupFlags, dependencies: GroupDependencies): Rol
 export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup {
   const {
     name = `${hostname()}:${process.pid}`,
-    share = SHARE_DEFAULT,
+    share = BATCH_FRACTION_DEFAULT,
     live = [],
     settle: settleMs = SETTLE_MS_DEFAULT,
   } = flags
@@ -73,7 +77,7 @@ export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupD
     ...dependencies,
     group,
     name: name.slice(0, NAME_CHARS_MAX),
-    share,
+    batchFraction: share,
     live,
     settleMs,
     ttlSeconds: REPORT_TTL_SECONDS,
@@ -82,7 +86,7 @@ export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupD
 
 /** Builds the health check for a program whose port is unknown, so the check must have a full address. */
 export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
-  const options = checkOf(flags)
+  const options = checkOptionsOf(flags)
   if (options === undefined) return undefined
   if (usesInstanceAddress(options))
     throw new Error('--check needs a whole address here, such as http://127.0.0.1:8080/health or tcp://127.0.0.1:8080')

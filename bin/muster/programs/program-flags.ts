@@ -4,7 +4,7 @@ import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { keyPath } from '../cli/connection.ts'
-import { timeMs } from '../cli/go-values.ts'
+import { parseTimeMs } from '../cli/go-values.ts'
 
 const WAIT_DEFAULT: DebounceWait = { minMs: 1_000, maxMs: 10_000 }
 
@@ -26,7 +26,7 @@ export function killOptions(seconds = 10): readonly Option[] {
 }
 
 export function stopSettingsOf({ killSignal, killTimeout }: KillFlags): Partial<Supervisor['settings']> {
-  return { stopSignal: killSignal, killMs: killTimeout, abandonMs: killTimeout }
+  return { stopSignal: killSignal, killTimeoutMs: killTimeout, abandonTimeoutMs: killTimeout }
 }
 
 export interface EnvironmentFlags {
@@ -51,7 +51,7 @@ export function environmentOptions(): readonly Option[] {
 }
 
 /** @throws Error when a value of `--allow-missing` is not one of the prefixes. */
-export function optionalPrefixes(
+export function allowedMissingPrefixes(
   { allowMissing = [] }: EnvironmentFlags,
   prefixes: readonly string[],
 ): readonly string[] {
@@ -67,7 +67,7 @@ export function collectPaths(path: string, before: readonly string[] = []): read
 }
 
 export function parseDurationFlag(text: string): number {
-  const ms = timeMs(text)
+  const ms = parseTimeMs(text)
   if (ms <= DURATION_MS_MAX) return ms
   throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
 }

@@ -3,7 +3,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listCheckForms } from '../../../src/agents/register/checks/kinds.ts'
 import { type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
-import { type AgentFlags, addListingOptions } from '../services/agent-flags.ts'
+import { type AgentFlags, addRegistrationOptions } from '../services/agent-flags.ts'
 import { addInstanceOptions, type InstanceFlags } from '../services/instance-flags.ts'
 import { addGroupOptions, type GroupFlags } from './group-flags.ts'
 import {
@@ -16,7 +16,10 @@ import {
   parseSignalFlag,
 } from './program-flags.ts'
 
-/** Traefik applies at most one change in two seconds, and DNS answers are cached for five. */
+/**
+ * The delay between removing the address and stopping the program. Traefik applies at most one change in two seconds, and DNS answers are
+ * cached for five.
+ */
 const LINGER_MS_DEFAULT = 5_000
 const KILL_SECONDS_DEFAULT = 30
 
@@ -63,15 +66,15 @@ export function addRunOptions(command: Command): Command {
       .default(LINGER_MS_DEFAULT, '5s'),
     ...killOptions(KILL_SECONDS_DEFAULT),
     new Option('--min-healthy <N|PERCENT>', 'how many copies must keep serving during a rollout')
-      .argParser(minHealthyOf)
+      .argParser(parseMinHealthy)
       .default(0.5, '50%'),
   ]
   for (const option of options) command.addOption(option)
   addGroupOptions(command, 'its instance id, or HOST:PID for a worker')
-  return addListingOptions(command).addHelpText('after', HELP)
+  return addRegistrationOptions(command).addHelpText('after', HELP)
 }
 
-function minHealthyOf(text: string): number {
+function parseMinHealthy(text: string): number {
   if (/^\d{1,2}%$/.test(text)) return Number.parseInt(text, 10) / 100
   if (/^\d{1,6}$/.test(text)) return Number(text)
   throw new InvalidArgumentError('expected a number of copies, or a percentage below 100%')

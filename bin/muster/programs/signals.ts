@@ -21,12 +21,13 @@ export class SignalHandlers implements Disposable {
   }
 
   /** Makes SIGTERM and SIGINT stop the program. @param onRepeat Called for each further one of these signals. */
-  stop(supervisor: Supervisor, onRepeat: (signal: NodeJS.Signals) => void): void {
+  onStopSignal(supervisor: Supervisor, onRepeat: (signal: NodeJS.Signals) => void): void {
     // Count the signals here, so that the first one is not mistaken for a repeat if the program has just exited by itself.
     let count = 0
     this.on(STOP_SIGNALS, (signal) => {
       if (++count > 1) onRepeat(signal)
-      else void supervisor.stop({ isDelivered: signal === supervisor.settings.stopSignal && unitHasSignalledAll() })
+      else
+        void supervisor.stop({ isAlreadySignalled: signal === supervisor.settings.stopSignal && unitHasSignalledAll() })
     })
   }
 
@@ -35,7 +36,7 @@ export class SignalHandlers implements Disposable {
   }
 }
 
-export function warnOfKillMode(log: AgentLog): void {
+export function warnAboutSystemdKillMode(log: AgentLog): void {
   if (unitWillSignalAll())
     log.warn({}, 'systemd will stop the program while it is still listed: set KillMode=mixed in the unit')
 }

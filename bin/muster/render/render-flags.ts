@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseListen } from '../../../src/agents/ambassador/settings.ts'
+import { parseListenAddress } from '../../../src/agents/ambassador/settings.ts'
 import type { DebounceWait } from '../../../src/agents/render/duration.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
@@ -18,7 +18,7 @@ import { allowCachedOption, cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { tlsFilesOf, wholeSeconds } from '../cli/connection.ts'
 import { musterEnv } from '../cli/endpoints.ts'
-import { collect } from '../cli/go-values.ts'
+import { collectRepeated } from '../cli/go-values.ts'
 import { type KillFlags, killOptions, parseSignalFlag, parseWaitFlag } from '../programs/program-flags.ts'
 
 const CONFDIR_DEFAULT = '/etc/confd'
@@ -78,7 +78,7 @@ export interface RenderCommandSettings {
   readonly syncOnly: boolean
   readonly keepStageFile: boolean
   /** Server certificates are not verified. */
-  readonly isInsecure: boolean
+  readonly skipsTlsVerification: boolean
   readonly logLevel: string
   /** Warnings about settings that are ignored, overridden or unsafe. */
   readonly warnings: readonly string[]
@@ -99,7 +99,7 @@ export function addRenderOptions(command: Command): Command {
       wholeSeconds(1, INTERVAL_S_MAX),
     ),
     new Option('--prefix <PATH>', 'prefix for all keys; overrides the prefixes in the resources'),
-    new Option('--node <URL>', 'server; may be repeated; the same as --endpoints').argParser(collect),
+    new Option('--node <URL>', 'server; may be repeated; the same as --endpoints').argParser(collectRepeated),
     new Option(
       '--wait <MIN[:MAX]>',
       'wait for MIN without changes before updating, but at most MAX (default: 20ms:1s)',
@@ -140,7 +140,7 @@ export function addRenderOptions(command: Command): Command {
 /** As everywhere in the CLI, an address without a host listens on this machine only. */
 function parseListenFlag(text: string): HostPort {
   try {
-    return parseListen(text)
+    return parseListenAddress(text)
   } catch (error) {
     throw new InvalidArgumentError(messageOf(error))
   }
@@ -152,60 +152,61 @@ export async function resolveSettings(flags: RenderFlags): Promise<RenderCommand
   // Without the file, the wrong cluster might be read or certificate verification skipped.
   if (flags.configFile !== undefined && !existsSync(path))
     throw new Error(`the settings file ${path} does not exist: correct or leave out --config-file`)
-  const file = readConfdSettings(path, process.env)
-  const backend = flags.backend ?? file.backend ?? 'etcd'
+  const confdSettings = readConfdSettings(path, process.env)
+  const backend = flags.backend ?? confdSettings.backend ?? 'etcd'
   if (backend !== 'etcd') throw new Error(`the backend ${backend} is not supported: only etcd, with the v2 API`)
-  const seconds = flags.interval ?? file.interval
-  const watches = flags.watch ?? file.watch ?? seconds === undefined
+  const seconds = flags.interval ?? confdSettings.interval
+  const shouldWatch = flags.watch ?? confdSettings.watch ?? seconds === undefined
   return {
-    connection: await connectionFlags(flags, file),
-    confdir: flags.confdir ?? file.confdir ?? CONFDIR_DEFAULT,
-    prefix: flags.prefix ?? file.prefix ?? '',
-    mode: flags.onetime === true ? 'once' : watches ? 'follow' : 'every',
+    connection: await connectionFlags(flags, confdSettings),
+    confdir: flags.confdir ?? confdSettings.confdir ?? CONFDIR_DEFAULT,
+    prefix: flags.prefix ?? confdSettings.prefix ?? '',
+    mode: flags.onetime === true ? 'once' : shouldWatch ? 'follow' : 'every',
     intervalMs: (seconds ?? INTERVAL_S_DEFAULT) * 1000,
-    noop: flags.noop ?? file.noop ?? false,
-    syncOnly: flags.syncOnly ?? file.syncOnly ?? false,
+    noop: flags.noop ?? confdSettings.noop ?? false,
+    syncOnly: flags.syncOnly ?? confdSettings.syncOnly ?? false,
     keepStageFile: flags.keepStageFile ?? false,
-    isInsecure: flags.clientInsecure ?? file.clientInsecure ?? false,
-    logLevel: levelOf(flags, file),
-    warnings: collectWarnings(flags, file, path),
+    skipsTlsVerification: flags.clientInsecure ?? confdSettings.clientInsecure ?? false,
+    logLevel: levelOf(flags, confdSettings),
+    warnings: collectWarnings(flags, confdSettings, path),
   }
 }
 
-/** confd reads its settings from a fixed path, whatever `--confdir` is. muster has always looked in `--confdir` first. */
+/** confd reads its settings from a fixed path, whatever `--confdir` is. muster tries `--confdir` first. */
 function settingsPath({ configFile, confdir }: RenderFlags): string {
   if (configFile !== undefined) return configFile
   const inConfdir = join(confdir ?? CONFDIR_DEFAULT, 'confd.toml')
   return existsSync(inConfdir) ? inConfdir : CONFIG_FILE_DEFAULT
 }
 
-function collectWarnings(flags: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
+function collectWarnings(flags: RenderFlags, confdSettings: ConfdSettings, path: string): readonly string[] {
   const warnings: string[] = []
-  if (file.unknown.length > 0) warnings.push(`${path} has settings without effect: ${file.unknown.join(', ')}`)
+  if (confdSettings.unknown.length > 0)
+    warnings.push(`${path} has settings without effect: ${confdSettings.unknown.join(', ')}`)
   // confd 0.16 prefers the file's value, contrary to its documentation, so users may rely on that.
   for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
-    const [flagValue, setting] = [flags[name], file[name]]
+    const [flagValue, setting] = [flags[name], confdSettings[name]]
     if (flagValue !== undefined && setting !== undefined && flagValue !== setting)
       warnings.push(`--${name} ${flagValue} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
   }
-  const given = IGNORED_FLAGS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in flags)
-  if (given.length > 0) warnings.push(`no effect: --${given.join(', --')}`)
-  if (flags.clientInsecure ?? file.clientInsecure)
+  const ignoredFlagsGiven = IGNORED_FLAGS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in flags)
+  if (ignoredFlagsGiven.length > 0) warnings.push(`no effect: --${ignoredFlagsGiven.join(', --')}`)
+  if (flags.clientInsecure ?? confdSettings.clientInsecure)
     warnings.push('client-insecure: server certificates are not checked, so anybody can pretend to be a server')
   return warnings
 }
 
 /** Merges confd's connection settings into the global connection flags. */
-async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
-  const nodes = await nodesOf(flags, file)
-  const caFile = flags.clientCaKeys ?? flags.clientCakeys ?? flags.caFile ?? file.clientCaKeys
-  const certFile = flags.clientCert ?? flags.certFile ?? file.clientCert
-  const keyFile = flags.clientKey ?? flags.keyFile ?? file.clientKey
-  const user = flags.username ?? file.username
-  const password = flags.password ?? file.password
+async function connectionFlags(flags: RenderFlags, confdSettings: ConfdSettings): Promise<ConnectionFlags> {
+  const nodes = await nodesOf(flags, confdSettings)
+  const caFile = flags.clientCaKeys ?? flags.clientCakeys ?? flags.caFile ?? confdSettings.clientCaKeys
+  const certFile = flags.clientCert ?? flags.certFile ?? confdSettings.clientCert
+  const keyFile = flags.clientKey ?? flags.keyFile ?? confdSettings.clientKey
+  const user = flags.username ?? confdSettings.username
+  const password = flags.password ?? confdSettings.password
   return {
     ...flags,
-    ...(nodes.length === 0 ? {} : { endpoints: nodes.join(','), findEndpoints: () => nodesOf(flags, file) }),
+    ...(nodes.length === 0 ? {} : { endpoints: nodes.join(','), findEndpoints: () => nodesOf(flags, confdSettings) }),
     ...(caFile === undefined ? {} : { caFile }),
     ...(certFile === undefined ? {} : { certFile }),
     ...(keyFile === undefined ? {} : { keyFile }),
@@ -216,29 +217,36 @@ async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise
 }
 
 /** Returns an empty list if no confd setting selects the servers. */
-async function nodesOf(flags: RenderFlags, file: ConfdSettings): Promise<readonly string[]> {
+async function nodesOf(flags: RenderFlags, confdSettings: ConfdSettings): Promise<readonly string[]> {
   if (flags.node !== undefined) return flags.node
   if (flags.endpoints !== undefined || flags.endpoint !== undefined || flags.peers !== undefined) return []
-  const domain = flags.srvDomain ?? file.srvDomain
-  const record = flags.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
+  const domain = flags.srvDomain ?? confdSettings.srvDomain
+  const record =
+    flags.srvRecord ?? confdSettings.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
   if (record !== undefined) {
-    const scheme = flags.scheme ?? file.scheme ?? (hasTlsFiles(flags, file) ? 'https' : 'http')
+    const scheme = flags.scheme ?? confdSettings.scheme ?? (hasTlsFiles(flags, confdSettings) ? 'https' : 'http')
     const found = await resolveSrv(record)
     return found.map(({ name, port }) => `${scheme}://${name.replace(/\.$/, '')}:${port}`)
   }
-  return musterEnv('ENDPOINTS') === undefined ? file.nodes : []
+  return musterEnv('ENDPOINTS') === undefined ? confdSettings.nodes : []
 }
 
-function hasTlsFiles(flags: RenderFlags, file: ConfdSettings): boolean {
-  const confdFiles = [flags.clientCaKeys, flags.clientCakeys, flags.clientCert, file.clientCaKeys, file.clientCert]
+function hasTlsFiles(flags: RenderFlags, confdSettings: ConfdSettings): boolean {
+  const confdFiles = [
+    flags.clientCaKeys,
+    flags.clientCakeys,
+    flags.clientCert,
+    confdSettings.clientCaKeys,
+    confdSettings.clientCert,
+  ]
   return [...confdFiles, ...Object.values(tlsFilesOf(flags))].some((path) => path !== undefined)
 }
 
-function levelOf({ logLevel, quiet, verbose, debug }: RenderFlags, file: ConfdSettings): string {
+function levelOf({ logLevel, quiet, verbose, debug }: RenderFlags, confdSettings: ConfdSettings): string {
   if (logLevel === undefined && debug === true) return 'debug'
   if (logLevel === undefined && quiet === true) return 'error'
   if (logLevel === undefined && verbose === true) return 'info'
-  const level = logLevel ?? file.logLevel ?? 'info'
+  const level = logLevel ?? confdSettings.logLevel ?? 'info'
   const known = LEVELS[level.toLowerCase()]
   if (known !== undefined) return known
   throw new Error(`unknown log level ${level}: expected error, warn, info or debug`)

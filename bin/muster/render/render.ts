@@ -2,7 +2,7 @@
  * `muster render`: keeps files up to date from keys and templates, using confd's directory layout.
  *
  * This file has the help text, signals, exit status and the supervised program. Rendering is in `src/agents/render/`, and the flags are in
- * `render-flags.ts`.
+ * `render-flags.ts`. With `--restart`, the last good files are restored if the program fails after a restart.
  */
 
 import { resolve } from 'node:path'
@@ -23,11 +23,17 @@ import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { Log } from '../../../src/platform/logger.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
-import { cacheOf } from '../cli/cache-flag.ts'
-import { connectionOf } from '../cli/connection.ts'
+import { createStateCache } from '../cli/cache-flag.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
-import { supervisorOf } from '../programs/configured-program.ts'
-import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from '../programs/group-flags.ts'
+import {
+  addGroupOptions,
+  GROUP_HELP,
+  type GroupFlags,
+  joinGroupIfGiven,
+  SETTLE_MS_DEFAULT,
+} from '../programs/group-flags.ts'
+import { createSupervisor } from '../programs/program-supervisor.ts'
 import { SignalHandlers } from '../programs/signals.ts'
 import { addRenderOptions, type RenderCommandSettings, type RenderFlags, resolveSettings } from './render-flags.ts'
 
@@ -75,7 +81,7 @@ async function run(
   log: Log,
 ): Promise<number> {
   for (const warning of settings.warnings) log.warn({}, warning)
-  const supervisor = supervisorOf(flags, argv, log)
+  const supervisor = createSupervisor(flags, argv, log)
   const child = argv.length === 0 ? undefined : supervisor
   if (child === undefined && (flags.reloadSignal !== undefined || flags.restart === true))
     throw new Error('--reload-signal and --restart need a COMMAND after --')
@@ -88,30 +94,30 @@ async function run(
     ? new GoodFiles(supervisor, flags.settle ?? SETTLE_MS_DEFAULT, () => agent.restore())
     : undefined
   const { confdir: directory, prefix } = settings
-  const connection = await connectionOf(settings.connection)
-  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log, connection)
-  const store = new StoreHealth(log, cache)
+  const connection = await resolveClientOptions(settings.connection)
+  await using cache = createStateCache(flags, 'render', [resolve(directory), prefix], log, connection)
+  const storeHealth = new StoreHealth(log, cache)
   await using client = new MusterClient({
     ...connection,
-    ...(settings.isInsecure ? { tls: { ...connection.tls, rejectUnauthorized: false } } : {}),
+    ...(settings.skipsTlsVerification ? { tls: { ...connection.tls, rejectUnauthorized: false } } : {}),
     watchesMax: KEYS_MAX,
     logger: log,
-    hooks: store.hooks,
+    hooks: storeHealth.hooks,
   })
   // With `--sync-only` or `--noop` nothing is reloaded, so resources need no program to signal.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   const reloadsUnchecked = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
-  const group = groupOf(flags, {
+  const group = joinGroupIfGiven(flags, {
     client,
     supervisor,
     goodFiles,
-    reloadsUnchecked,
+    reloadsWithoutCheck: reloadsUnchecked,
     wait: flags.wait ?? WAIT_DEFAULT,
     log,
   })
   const agent: RenderAgent = new RenderAgent({
-    stager: group,
+    rolloutGate: group,
     cache,
     source: new DocumentSource(client, log),
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
@@ -122,30 +128,30 @@ async function run(
     log,
   })
   const { mode } = settings
-  const { ending } = supervisor
+  const { shutdownSignal } = supervisor
   using signals = new SignalHandlers()
-  signals.stop(supervisor, () => {
+  signals.onStopSignal(supervisor, () => {
     // On a second signal, exit without waiting for the program.
     supervisor.forwardSignal('SIGKILL')
     process.exit(STATUS_INTERRUPTED)
   })
-  if (mode !== 'once') signals.on(['SIGHUP'], () => void agent.reread(mode, ending))
-  const status =
-    flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, renderPages(agent, store))
-  if (status !== undefined) log.info({ port: status.port }, 'serving the status')
+  if (mode !== 'once') signals.on(['SIGHUP'], () => void agent.reloadDirectory(mode, shutdownSignal))
+  const statusServer =
+    flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, renderPages(agent, storeHealth))
+  if (statusServer !== undefined) log.info({ port: statusServer.port }, 'serving the status')
   try {
     if (mode === 'once') {
-      if (!(await agent.once(ending))) return 1
+      if (!(await agent.renderOnce(shutdownSignal))) return 1
       await child?.start()
     } else {
       void agent.ready.then(() => (goodFiles ?? supervisor).start())
-      await (mode === 'every' ? agent.poll(settings.intervalMs, ending) : agent.follow(ending))
+      await (mode === 'every' ? agent.poll(settings.intervalMs, shutdownSignal) : agent.follow(shutdownSignal))
     }
     return (await child?.done) ?? 0
   } finally {
     await supervisor.stop()
     await group?.close()
-    await status?.close()
+    await statusServer?.close()
   }
 }
 

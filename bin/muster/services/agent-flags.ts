@@ -1,5 +1,5 @@
 /**
- * The flags that `muster register` and `muster registrator` share, and the folder of the agents' control sockets.
+ * The flags that the registration agents (`muster register` and `muster registrator`) share, and the folder of their control sockets.
  */
 
 import { tmpdir, userInfo } from 'node:os'
@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { parseLayouts } from '../../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
-import { type AnnounceSettings, resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { type RegistrationSettingsWithTtl, resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { firstEnv, musterEnv } from '../cli/endpoints.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 
 export const RESYNC_S_DEFAULT = 60
 const SHUTDOWN_MS_DEFAULT = 5_000
@@ -39,14 +39,14 @@ export interface AgentFlags extends ConnectionFlags {
 
 /** Adds the shared options. @param parseSeconds Replaces the parser for times, for a caller that validates them later. */
 export function addAgentOptions(command: Command, parseSeconds?: (text: string) => number): Command {
-  return addListingOptions(command, parseSeconds)
+  return addRegistrationOptions(command, parseSeconds)
     .option('--no-deregister-on-exit', 'on exit, leave the keys to their TTL, so that a new agent can take over')
     .option('--once', 'register once and exit; the TTL removes the keys')
     .option('--dry-run', 'print the keys instead of writing them')
 }
 
 /** Adds the registration options that `muster run` has too. */
-export function addListingOptions(command: Command, parseSeconds?: (text: string) => number): Command {
+export function addRegistrationOptions(command: Command, parseSeconds?: (text: string) => number): Command {
   return command
     .option(
       '--ttl <SECONDS>',
@@ -75,7 +75,7 @@ export function addListingOptions(command: Command, parseSeconds?: (text: string
     .option('--hostname <NAME>', "host name to use in ids (default: this machine's)")
     .addOption(
       new Option('--shutdown-timeout <DURATION>', 'how long removing the keys may take')
-        .argParser(spanMs)
+        .argParser(parseTimeUpToDayMs)
         .default(SHUTDOWN_MS_DEFAULT, '5s'),
     )
     .option('--status-file <FILE>', 'write the status to this file, as JSON')
@@ -91,23 +91,24 @@ export function announceSettingsOf(
     prefix,
     domain,
   }: { layouts?: readonly LayoutName[]; prefix?: string | undefined; domain?: string | undefined } = {},
-): AnnounceSettings {
+): RegistrationSettingsWithTtl {
   const { ttl, ttlRefresh, resync } = flags
-  const chosen = flags.layout === undefined ? layouts : parseLayouts(flags.layout)
+  const chosenLayouts = flags.layout === undefined ? layouts : parseLayouts(flags.layout)
   const location = { prefix: flags.prefix ?? prefix, domain: flags.domain ?? domain }
-  return resolveAnnounceOptions({
+  return resolveRegistrationOptions({
     resync,
     ...(ttl === undefined ? {} : { ttl }),
     ...(ttlRefresh === undefined ? {} : { refresh: ttlRefresh }),
-    ...(chosen === undefined ? {} : { layouts: chosen }),
+    ...(chosenLayouts === undefined ? {} : { layouts: chosenLayouts }),
     ...(location.prefix === undefined ? {} : { prefix: location.prefix }),
     ...(location.domain === undefined ? {} : { domain: location.domain }),
   })
 }
 
 /** Returns the folder of this user's agent sockets. It prefers the session's runtime directory, which other users cannot write to. */
-export function runtimeFolder(): string {
-  const session = firstEnv('XDG_RUNTIME_DIR')
-  const defaultFolder = session === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(session, 'muster')
+export function agentSocketFolder(): string {
+  const sessionDirectory = firstEnv('XDG_RUNTIME_DIR')
+  const defaultFolder =
+    sessionDirectory === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(sessionDirectory, 'muster')
   return musterEnv('RUNTIME_DIR') ?? defaultFolder
 }

@@ -1,31 +1,32 @@
 /**
  * Runs a registration agent's process, from the first registration to the exit status.
  *
- * `register.ts` and `registrator.ts` supply the services. The supervisor runs the program, if there is one.
+ * `register.ts` and `registrator.ts` supply the services. The supervisor runs the program, if there is one. The client is `lean`: it closes
+ * spare connections, because a cluster may have thousands of agents.
  */
 
 import process from 'node:process'
 import { isatty } from 'node:tty'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts'
-import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
+import { createKeyStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
 import { cannotSignalMessage } from '../../../src/agents/supervisor/program.ts'
 import { forwardQuitSignal } from '../../../src/agents/supervisor/quit-signal.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
-import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
+import type { RegistrationSettingsWithTtl } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { unitHasSignalledAll } from '../../../src/platform/supervisor/systemd-unit.ts'
 import type { CommandLog } from '../cli/log.ts'
-import { FORWARDED_SIGNALS, SignalHandlers, STOP_SIGNALS, warnOfKillMode } from '../programs/signals.ts'
+import { FORWARDED_SIGNALS, SignalHandlers, STOP_SIGNALS, warnAboutSystemdKillMode } from '../programs/signals.ts'
 import type { AgentFlags } from './agent-flags.ts'
-import { openReports } from './agent-reports.ts'
+import { openStatusInterfaces } from './agent-status-interfaces.ts'
 
 /** Supplies the services that an agent registers. */
-export interface ServiceSource {
+export interface AgentServiceSource {
   /** Starts registering. Resolves once all currently existing services have been passed to the agent. */
   start(): Promise<void>
   /** Called on SIGHUP. If undefined, the signal is left to the supervised program. */
@@ -38,8 +39,8 @@ export interface ServiceSource {
   release(): Promise<void>
 }
 
-/** The objects that a `ServiceSource` is created with. */
-export interface ServiceSourceContext {
+/** The objects that an `AgentServiceSource` is created with. */
+export interface AgentSourceContext {
   readonly agent: Agent
   readonly store: KeyStore
   readonly log: AgentLog
@@ -56,12 +57,12 @@ interface RegisteredProgram {
 export interface RunAgentOptions {
   readonly log: CommandLog
   readonly flags: AgentFlags
-  readonly settings: AnnounceSettings
+  readonly settings: RegistrationSettingsWithTtl
   readonly connection: ClientOptions
-  readonly createSource: (context: ServiceSourceContext) => ServiceSource
+  readonly createSource: (context: AgentSourceContext) => AgentServiceSource
   readonly program?: RegisteredProgram | undefined
   /** An instance that an earlier agent left healthy stays healthy until a check fails. */
-  readonly takesOver?: boolean
+  readonly keepsHealthyStatus?: boolean
 }
 
 /** Runs until a stop signal arrives or the program exits. Returns the exit status. @throws any error from startup. */
@@ -72,7 +73,7 @@ export async function runAgent({
   connection,
   createSource,
   program,
-  takesOver = false,
+  keepsHealthyStatus = false,
 }: RunAgentOptions): Promise<number> {
   await using client = new MusterClient({
     ...connection,
@@ -81,12 +82,20 @@ export async function runAgent({
     lean: true,
   })
   // During shutdown, a hanging member must leave enough time to deregister at another member.
-  const store = clientStore(client, (): number =>
+  const store = createKeyStore(client, (): number =>
     requestTimeoutMs(agent.isRemovingAddresses ? flags.shutdownTimeout / 2 : settings.refreshMs),
   )
   const checksFirst = flags.once === true
   const follow = checksFirst ? undefined : client.followTogether.bind(client)
-  const agent = new Agent({ store, settings, log, follow, shutdownMs: flags.shutdownTimeout, checksFirst, takesOver })
+  const agent = new Agent({
+    store,
+    settings,
+    log,
+    followDirectories: follow,
+    shutdownMs: flags.shutdownTimeout,
+    waitsForFirstCheck: checksFirst,
+    inheritsHealth: keepsHealthyStatus,
+  })
   const shutdown = new AbortController()
   const source = createSource({ agent, store, log, signal: shutdown.signal })
   const supervisor =
@@ -95,38 +104,39 @@ export async function runAgent({
       program,
       signalErrorMessage: cannotSignalMessage,
       listing: agentListing(agent, flags.deregisterOnExit),
-      settings: { lingerMs: program.lingerMs, unlistMs: flags.shutdownTimeout },
+      settings: { lingerMs: program.lingerMs, unlistTimeoutMs: flags.shutdownTimeout },
     })
   using signals = new SignalHandlers()
-  await using reports = new AsyncDisposableStack()
-  const ended = Promise.withResolvers<number>()
+  await using statusInterfaces = new AsyncDisposableStack()
+  const exitStatus = Promise.withResolvers<number>()
   if (supervisor === undefined) {
-    signals.on([...STOP_SIGNALS, 'SIGQUIT'], () => ended.resolve(0))
+    signals.on([...STOP_SIGNALS, 'SIGQUIT'], () => exitStatus.resolve(0))
     signals.on(['SIGUSR1'], () => resync(agent, source))
     signals.on(['SIGUSR2'], () => log.info({ instances: agent.status }, 'state'))
     signals.on(['SIGHUP'], () => log.info({}, 'nothing to read again'))
   } else {
-    ended.resolve(supervisor.done)
+    exitStatus.resolve(supervisor.done)
     forwardSignals(signals, supervisor)
     if (flags.deregisterOnExit) signals.on(['SIGQUIT'], () => void forwardQuitSignal(supervisor, agent))
-    warnOfKillMode(log)
+    warnAboutSystemdKillMode(log)
   }
   let shouldDeregister = flags.deregisterOnExit
   try {
-    const socketPath = await openReports(reports, flags, agent, supervisor, log)
+    const socketPath = await openStatusInterfaces(statusInterfaces, flags, agent, supervisor, log)
     if (supervisor !== undefined) {
       supervisor.env = { ...process.env, ...serviceVariables(program?.instances ?? [], socketPath) }
       await supervisor.start()
       if (!supervisor.isRunning) return await supervisor.done
     }
     if (source.reload !== undefined) signals.on(['SIGHUP'], source.reload)
-    const earlyStatus = await Promise.race([ended.promise, source.start()])
-    if (flags.once !== true || earlyStatus !== undefined) return await ended.promise
-    await Promise.race([agent.settled(), ended.promise])
+    const earlyStatus = await Promise.race([exitStatus.promise, source.start()])
+    if (flags.once !== true || earlyStatus !== undefined) return await exitStatus.promise
+    await Promise.race([agent.untilStored(), exitStatus.promise])
     shouldDeregister = false
-    const unlisted = agent.status.filter(({ status }) => status === 'critical')
-    for (const { name, id, reason } of unlisted) log.error({ name, id, reason }, 'not listed: its check does not pass')
-    return unlisted.length === 0 ? 0 : 1
+    const criticalInstances = agent.status.filter(({ status }) => status === 'critical')
+    for (const { name, id, reason } of criticalInstances)
+      log.error({ name, id, reason }, 'not listed: its check does not pass')
+    return criticalInstances.length === 0 ? 0 : 1
   } finally {
     shutdown.abort(new Error('told to end'))
     // Run every cleanup step even if one fails. Anything left open would keep the process alive.
@@ -139,7 +149,7 @@ export async function runAgent({
   }
 }
 
-function resync(agent: Agent, source: ServiceSource): void {
+function resync(agent: Agent, source: AgentServiceSource): void {
   agent.resync()
   source.resync()
 }
@@ -148,7 +158,8 @@ function resync(agent: Agent, source: ServiceSource): void {
 function forwardSignals(signals: SignalHandlers, supervisor: Supervisor): void {
   signals.on(FORWARDED_SIGNALS, (signal) => supervisor.forwardSignal(signal))
   signals.on(STOP_SIGNALS, (signal) => {
-    if (supervisor.ending.aborted) supervisor.force(signal)
-    else void supervisor.stop({ signal, isDelivered: (signal === 'SIGINT' && isatty(0)) || unitHasSignalledAll() })
+    if (supervisor.shutdownSignal.aborted) supervisor.forceStop(signal)
+    else
+      void supervisor.stop({ signal, isAlreadySignalled: (signal === 'SIGINT' && isatty(0)) || unitHasSignalledAll() })
   })
 }

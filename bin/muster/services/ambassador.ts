@@ -6,7 +6,12 @@
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
-import { type Balance, parseListen, parseListeners, resolveServing } from '../../../src/agents/ambassador/settings.ts'
+import {
+  type BalanceAlgorithm,
+  parseListenAddress,
+  parseListeners,
+  resolveForwardingOptions,
+} from '../../../src/agents/ambassador/settings.ts'
 import { serveAmbassadorStatus } from '../../../src/agents/ambassador/status-pages.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { StatusServer } from '../../../src/agents/status-server.ts'
@@ -14,15 +19,15 @@ import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
-import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
-import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { cacheOption, createStateCache } from '../cli/cache-flag.ts'
+import { type ConnectionFlags, resolveClientOptions, wholeNumber } from '../cli/connection.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { withLog } from '../cli/log.ts'
-import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
+import { addLookupOptions, type LookupFlags, lookupOptionsOf } from './lookup-flags.ts'
 
 interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
   readonly listen?: string
-  readonly balance?: Balance
+  readonly balance?: BalanceAlgorithm
   /** Milliseconds, like the other durations here. */
   readonly connectTimeout?: number
   readonly wait?: number
@@ -60,22 +65,22 @@ export function addAmbassador(program: Command): void {
       new Option(
         '--balance <HOW>',
         'in turn, or to the instance with the fewest connections (default: round-robin)',
-      ).choices(['round-robin', 'least'] satisfies Balance[]),
+      ).choices(['round-robin', 'least'] satisfies BalanceAlgorithm[]),
     )
     .option(
       '--connect-timeout <DURATION>',
       'how long an instance may take to accept a connection (default: 2s)',
-      spanMs,
+      parseTimeUpToDayMs,
     )
-    .option('--wait <DURATION>', 'how long a connection waits for an instance (default: 3s)', spanMs)
+    .option('--wait <DURATION>', 'how long a connection waits for an instance (default: 3s)', parseTimeUpToDayMs)
     .option(
       '--drain-timeout <DURATION>',
       'how long connections to a removed instance may continue (default: 1m)',
-      spanMs,
+      parseTimeUpToDayMs,
     )
     .addOption(
       new Option('--shutdown-timeout <DURATION>', 'how long connections may continue after TERM or INT')
-        .argParser(spanMs)
+        .argParser(parseTimeUpToDayMs)
         .default(SHUTDOWN_MS_DEFAULT, '10s'),
     )
     .option(
@@ -98,27 +103,33 @@ function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> 
 }
 
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
-  const lookup = lookupOf(flags)
+  const lookup = lookupOptionsOf(flags)
   const { listen, statusAddr } = flags
   // `--listen` gives one address, so it works with exactly one name.
-  const [only = ''] = names
+  const [serviceName = ''] = names
   const listeners = parseListeners(
-    listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [],
+    listen === undefined ? names : names.length === 1 ? [`${serviceName}=${listen}`] : [],
     lookup,
   )
-  const serving = resolveServing({
+  const proxySettings = resolveForwardingOptions({
     balance: flags.balance,
     connectMs: flags.connectTimeout,
     waitMs: flags.wait,
     drainMs: flags.drainTimeout,
     connectionsMax: flags.maxConnections,
   })
-  const statusAddress = statusAddr === undefined ? undefined : parseListen(statusAddr)
-  const connection = await connectionOf(flags)
-  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), lookup], log, connection)
+  const statusAddress = statusAddr === undefined ? undefined : parseListenAddress(statusAddr)
+  const connection = await resolveClientOptions(flags)
+  await using cache = createStateCache(
+    flags,
+    'ambassador',
+    [listeners.map(({ service }) => service), lookup],
+    log,
+    connection,
+  )
   const { hooks } = new StoreHealth(log, cache, 'the last known instances stay in use, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
-  const ambassador = new Ambassador(listeners, { client, lookup, serving, log, cache })
+  const ambassador = new Ambassador(listeners, { client, lookup, forwarding: proxySettings, log, cache })
   const stopRequested = Promise.withResolvers<void>()
   let isStopping = false
   const stop = (): void => {

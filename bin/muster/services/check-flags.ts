@@ -8,7 +8,7 @@ import { type HttpCheckOptions, parseHeaderLines } from '../../../src/agents/reg
 import { parseCheckText } from '../../../src/agents/register/checks/kinds.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { wholeNumber } from '../cli/connection.ts'
-import { collect, spanMs } from '../cli/go-values.ts'
+import { collectRepeated, parseTimeUpToDayMs } from '../cli/go-values.ts'
 
 export interface CheckFlags {
   readonly check?: string
@@ -37,7 +37,7 @@ export function addCheckOptions(command: Command): Command {
     .option(
       '--deregister-after <DURATION>',
       'deregister the instance completely once it has been critical for this long',
-      spanMs,
+      parseTimeUpToDayMs,
     )
 }
 
@@ -45,10 +45,10 @@ export function addCheckOptions(command: Command): Command {
 export function addHealthOptions(command: Command, intervalDefault: string): Command {
   return command
     .option('--check <CHECK>', 'health check; see below')
-    .option('--check-interval <DURATION>', `time between checks (default: ${intervalDefault})`, spanMs)
-    .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
+    .option('--check-interval <DURATION>', `time between checks (default: ${intervalDefault})`, parseTimeUpToDayMs)
+    .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', parseTimeUpToDayMs)
     .option('--check-method <METHOD>', 'method of an HTTP check (default: GET)')
-    .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collect)
+    .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collectRepeated)
     .option('--check-user <USER:PASSWORD>', 'Basic authentication for an HTTP check')
     .option('--check-status <STATUSES>', 'HTTP statuses that pass, as in 204 or 200-299,401 (default: 200-399)')
     .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS check must have')
@@ -67,7 +67,7 @@ export function addHealthOptions(command: Command, intervalDefault: string): Com
 }
 
 /** Returns undefined without `--check`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function checkOf(flags: CheckFlags): CheckOptions | undefined {
+export function checkOptionsOf(flags: CheckFlags): CheckOptions | undefined {
   const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = flags
   const http = httpOptionsOf(flags)
   if (check === undefined) {

@@ -2,13 +2,13 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
-import { allInstances, deregister } from '../../../src/agents/register/permanent.ts'
+import { deregister, readAllInstances } from '../../../src/agents/register/permanent.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { connectionOf } from '../cli/connection.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
 import { print } from '../cli/output.ts'
 import { type AgentFlags, announceSettingsOf } from './agent-flags.ts'
-import { exitStatusOf, findInstance } from './named-instance.ts'
+import { findInstance, runInstanceCommand } from './named-instance.ts'
 
 const HELP = `
 It removes what "muster register --permanent" has written, or the record of a crash. Give the same --layout, --prefix and
@@ -30,14 +30,14 @@ export function addDeregister(program: Command): void {
     .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
     .addHelpText('after', HELP)
     .action(async (name: string, id: string | undefined, _options: object, self: Command) => {
-      process.exitCode = await exitStatusOf(() => run(name, id, self.optsWithGlobals()))
+      process.exitCode = await runInstanceCommand(() => run(name, id, self.optsWithGlobals()))
     })
 }
 
 async function run(name: string, id: string | undefined, flags: AgentFlags): Promise<void> {
   const settings = announceSettingsOf(flags)
-  await using client = new MusterClient(await connectionOf(flags))
-  const instance = findInstance(await allInstances(client, name, settings), name, id)
+  await using client = new MusterClient(await resolveClientOptions(flags))
+  const instance = findInstance(await readAllInstances(client, name, settings), name, id)
   await deregister(client, instance, settings)
   print(`${printable(instance.id)}: removed`)
 }

@@ -9,15 +9,15 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type DiscoverOptions, discover, type InstanceList } from '../../../src/catalog/discover.ts'
 import { instancesIn, resolveLookup, servicesRootOf } from '../../../src/catalog/instance-list.ts'
-import { readAllServices, readService, readValues } from '../../../src/catalog/reading.ts'
+import { readAllServices, readService, readValues } from '../../../src/catalog/read-services.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { type ConnectionFlags, resolveClientOptions } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
-import { collect } from '../cli/go-values.ts'
+import { collectRepeated } from '../cli/go-values.ts'
 import { write } from '../cli/output.ts'
 import { reportStale } from '../cli/stale.ts'
-import { INSTANCE_FORMATS, type InstanceFormat, instanceText, servicesText } from './instance-text.ts'
-import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
+import { formatInstances, formatServices, INSTANCE_FORMATS, type InstanceFormat } from './instance-text.ts'
+import { addLookupOptions, type LookupFlags, lookupOptionsOf } from './lookup-flags.ts'
 
 /** Exit statuses. 4 is etcdctl's status for a missing key. */
 const EXIT = { done: 0, failed: 1, notFound: 4 } as const
@@ -52,7 +52,7 @@ export function addDiscover(program: Command): void {
     .option('-o, --output <FORMAT>', 'table, json or env (default: table)', parseFormat)
     .option('-f, --follow', 'keep running, and print the list after each change')
     .option('--all', 'include instances that are critical or draining')
-    .option('--tag <TAG>', 'only instances with this tag; may be repeated', collect)
+    .option('--tag <TAG>', 'only instances with this tag; may be repeated', collectRepeated)
   addLookupOptions(command)
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, _options: object, self: Command) => {
@@ -77,12 +77,17 @@ async function run(name: string | undefined, flags: DiscoverFlags): Promise<numb
   const stop = (): void => abortController.abort()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   const tags = flags.tag === undefined ? {} : { tags: flags.tag }
-  const options = { ...lookupOf(flags), ...tags, healthyOnly: flags.all !== true, signal: abortController.signal }
+  const options = {
+    ...lookupOptionsOf(flags),
+    ...tags,
+    healthyOnly: flags.all !== true,
+    signal: abortController.signal,
+  }
   try {
     const format = parseFormat(flags.output ?? 'table')
     const printer = new ListPrinter(format)
     await using client = new MusterClient({
-      ...(await connectionOf(flags)),
+      ...(await resolveClientOptions(flags)),
       ...(flags.follow === true ? { hooks: { retry: ({ error }) => printer.onRetry(error) } } : {}),
     })
     if (name === undefined || flags.follow !== true) {
@@ -112,7 +117,7 @@ async function run(name: string | undefined, flags: DiscoverFlags): Promise<numb
 async function warnIfUnknown(client: MusterClient, name: string, options: DiscoverOptions): Promise<void> {
   const location = resolveLookup(name, options)
   const read = await readValues(client, location.directory, options).catch(() => undefined)
-  if (read?.isThere === false)
+  if (read?.exists === false)
     printNotice(`there is no service "${location.name}" below ${servicesRootOf(options)} yet: waiting for it`)
 }
 
@@ -127,7 +132,7 @@ async function listServices(
   format: 'table' | 'json',
 ): Promise<ListResult> {
   const { services, isStale } = await readAllServices(client, options, options)
-  write(servicesText(services, format))
+  write(formatServices(services, format))
   return { status: EXIT.done, isStale }
 }
 
@@ -138,11 +143,11 @@ async function listInstances(
   format: InstanceFormat,
 ): Promise<ListResult> {
   const location = resolveLookup(name, options)
-  const { addresses, records, index, isKnown, isStale } = await readService(client, location, options)
+  const { addresses, records, index, directoryExists, isStale } = await readService(client, location, options)
   const instances = instancesIn(location, addresses, records)
-  write(instanceText({ name: location.name, instances, index, stale: isStale }, format))
+  write(formatInstances({ name: location.name, instances, index, stale: isStale }, format))
   if (instances.length > 0) return { status: EXIT.done, isStale }
-  if (!isKnown)
+  if (!directoryExists)
     printNotice(
       `there is no service "${location.name}" below ${servicesRootOf(options)}: "muster discover" lists the services`,
     )
@@ -155,7 +160,7 @@ async function listInstances(
 /** Prints each list that differs from the previous one, and reports each outage and recovery once. */
 class ListPrinter {
   readonly #format: InstanceFormat
-  #text: string | undefined
+  #lastText: string | undefined
   #isInOutage = false
 
   constructor(format: InstanceFormat) {
@@ -164,7 +169,7 @@ class ListPrinter {
 
   /** Called when a request is retried. After the first list, outages are detected from the list's `stale` flag instead. */
   onRetry(error: Error): void {
-    if (this.#text === undefined) this.#reportOutage(`${error.message}: waiting for a server to answer`)
+    if (this.#lastText === undefined) this.#reportOutage(`${error.message}: waiting for a server to answer`)
   }
 
   print(list: InstanceList): void {
@@ -173,9 +178,9 @@ class ListPrinter {
       this.#isInOutage = false
       printNotice('a server answers again')
     }
-    const text = instanceText(list, this.#format)
-    if (text === this.#text) return
-    this.#text = text
+    const text = formatInstances(list, this.#format)
+    if (text === this.#lastText) return
+    this.#lastText = text
     write(`${text}${this.#format === 'json' ? '' : '\n'}`)
   }
 

@@ -5,7 +5,7 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
-import { followedStore } from '../../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
@@ -13,9 +13,9 @@ import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
-import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
-import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { cacheOption, createStateCache } from '../cli/cache-flag.ts'
+import { type ConnectionFlags, resolveClientOptions } from '../cli/connection.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { withLog } from '../cli/log.ts'
 
 interface DnsCommandFlags extends ConnectionFlags, CacheFlags {
@@ -54,7 +54,7 @@ export function addDns(program: Command): void {
     .option('--forward <SERVERS>', 'DNS servers for all other names, comma-separated (default: none)')
     .option('--forward-for <SUBNETS>', 'other machines that may use --forward: subnets, comma-separated, or private')
     .option('--forward-service-names', 'also forward names such as web.service.muster.example.com')
-    .option('--ttl <DURATION>', 'how long clients may cache an answer (default: 5s)', spanMs)
+    .option('--ttl <DURATION>', 'how long clients may cache an answer (default: 5s)', parseTimeUpToDayMs)
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
     .addOption(cacheOption())
     .option('--log-format <FORMAT>', 'pretty or json')
@@ -70,15 +70,15 @@ function run(flags: DnsCommandFlags): Promise<number> {
 
 async function serve(flags: DnsCommandFlags, log: AgentLog): Promise<void> {
   const settings = resolveDnsSettings({ ...flags, ttlMs: flags.ttl })
-  const connection = await connectionOf(flags)
-  await using cache = cacheOf(flags, 'dns', settings.prefix, log, connection)
+  const connection = await resolveClientOptions(flags)
+  await using cache = createStateCache(flags, 'dns', settings.prefix, log, connection)
   const { hooks } = new StoreHealth(log, cache, 'names keep their last addresses, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
   const stopRequested = Promise.withResolvers<void>()
   const stop = (): void => stopRequested.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   try {
-    const server = await DnsServer.open(settings, followedStore(client, settings.prefix, log, cache), log)
+    const server = await DnsServer.open(settings, createFollowedStore(client, settings.prefix, log, cache), log)
     const { domains } = settings
     for (const address of server.addresses) log.info({ address: formatAddress(address), domains }, 'answering')
     await stopRequested.promise

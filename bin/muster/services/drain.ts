@@ -1,27 +1,27 @@
 /**
  * `muster drain` takes an instance out of service from any machine, and `muster undrain` puts it back.
  *
- * Both find the instance, write or delete its drain key, and wait until its agent has applied the change. The key is defined in
- * `src/catalog/drain.ts`.
+ * Both find the instance, write or delete the key that marks it as drained, and wait until its registration agent has applied the change.
+ * The key is defined in `src/catalog/drain.ts`.
  */
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { isCrashed } from '../../../src/catalog/crash.ts'
 import { discover } from '../../../src/catalog/discover.ts'
-import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
+import { drainDirectory, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
 import { instancesIn, resolveLookup, type ServiceLookup } from '../../../src/catalog/instance-list.ts'
 import { instanceId } from '../../../src/catalog/names.ts'
-import { readService, readValues } from '../../../src/catalog/reading.ts'
+import { readService, readValues } from '../../../src/catalog/read-services.ts'
 import { REASON_CHARS_MAX, type ServiceInstance } from '../../../src/catalog/record.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { type ConnectionFlags, resolveClientOptions } from '../cli/connection.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { print } from '../cli/output.ts'
-import { exitStatusOf, findInstance, matchesIdOrAddress, requireSingleId } from './named-instance.ts'
+import { findInstance, matchesIdOrAddress, requireSingleId, runInstanceCommand } from './named-instance.ts'
 
 /** Longer than the polling interval of an agent that has no watch stream. */
 const WAIT_MS_DEFAULT = 15_000
@@ -63,12 +63,14 @@ export function addDrainCommands(program: Command): void {
       .option('--prefix <PATH>', 'directory of the services (default: /services)')
       .addOption(
         new Option('--wait <DURATION>', 'how long to wait for the agent; 0: not at all')
-          .argParser(spanMs)
+          .argParser(parseTimeUpToDayMs)
           .default(WAIT_MS_DEFAULT, '15s'),
       )
       .addHelpText('after', HELP)
       .action(async (name: string, id: string | undefined, _options: object, self: Command) => {
-        process.exitCode = await exitStatusOf(() => run(name, self.optsWithGlobals(), (each) => work(each, id)))
+        process.exitCode = await runInstanceCommand(() =>
+          run(name, self.optsWithGlobals(), (candidate) => work(candidate, id)),
+        )
       })
   add('drain', 'take an instance out of service without stopping it', drain).option(
     '--reason <TEXT>',
@@ -78,9 +80,9 @@ export function addDrainCommands(program: Command): void {
 }
 
 async function run(given: string, flags: DrainFlags, work: (run: DrainContext) => Promise<void>): Promise<void> {
-  const { prefix } = resolveAnnounceOptions(flags.prefix === undefined ? {} : { prefix: flags.prefix })
+  const { prefix } = resolveRegistrationOptions(flags.prefix === undefined ? {} : { prefix: flags.prefix })
   const location = resolveLookup(given, { prefix, healthyOnly: false })
-  await using client = new MusterClient(await connectionOf(flags))
+  await using client = new MusterClient(await resolveClientOptions(flags))
   const { addresses, records } = await readService(client, location, { quorum: true })
   const { name } = location
   const instances = instancesIn(location, addresses, records).filter((one) => !isCrashed(one))
@@ -104,10 +106,12 @@ async function undrain(run: DrainContext, given: string | undefined): Promise<vo
   const { client, name, instances, directory } = run
   const { values: drains } = await readValues(client, directory, { quorum: true })
   const isSelected = (id: string): boolean =>
-    given === undefined || given === id || instances.some((each) => each.id === id && matchesIdOrAddress(each, given))
-  const stored = [...drains.keys()].filter(isSelected)
+    given === undefined ||
+    given === id ||
+    instances.some((candidate) => candidate.id === id && matchesIdOrAddress(candidate, given))
+  const drainedIds = [...drains.keys()].filter(isSelected)
   // Undraining twice is not an error.
-  const ids = stored.length > 0 ? stored : instances.map(({ id }) => id).filter(isSelected)
+  const ids = drainedIds.length > 0 ? drainedIds : instances.map(({ id }) => id).filter(isSelected)
   const id = requireSingleId(
     ids,
     `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`,
@@ -116,9 +120,11 @@ async function undrain(run: DrainContext, given: string | undefined): Promise<vo
   if (drains.has(id)) await client.delete(`${directory}/${id}`)
   const isDone = (instance: ServiceInstance | undefined): boolean => {
     // A listed instance may be missing briefly, between the updates of its record and its address.
-    if (instance === undefined) return !instances.some((each) => each.id === id)
-    if (instance.reason !== LOCAL_DRAIN) return instance.status !== 'draining'
-    throw new Error(`"${id}" was ${LOCAL_DRAIN}: run this there: ${commandLine(['muster', 'agent', 'undrain', name])}`)
+    if (instance === undefined) return !instances.some((candidate) => candidate.id === id)
+    if (instance.reason !== LOCAL_DRAIN_REASON) return instance.status !== 'draining'
+    throw new Error(
+      `"${id}" was ${LOCAL_DRAIN_REASON}: run this there: ${commandLine(['muster', 'agent', 'undrain', name])}`,
+    )
   }
   await waitForAgent(run, id, isDone, 'the drain is gone from the store')
 }
@@ -136,7 +142,7 @@ async function waitForAgent(
   if (flags.wait === 0) return
   const signal = AbortSignal.timeout(Math.ceil(flags.wait))
   for await (const { instances } of discover(client, name, { prefix, healthyOnly: false, signal })) {
-    const instance = instances.find((each) => each.id === id)
+    const instance = instances.find((candidate) => candidate.id === id)
     // Addresses and records arrive on separate streams, so an instance that has just lost its address may be missing briefly.
     if (instance === undefined && (await isListed(client, resolveLookup(name, { prefix, healthyOnly: false }), id)))
       continue
@@ -149,5 +155,5 @@ async function waitForAgent(
 
 async function isListed(client: DrainContext['client'], location: ServiceLookup, id: string): Promise<boolean> {
   const { addresses, records } = await readService(client, location, { quorum: true })
-  return instancesIn(location, addresses, records).some((each) => each.id === id)
+  return instancesIn(location, addresses, records).some((candidate) => candidate.id === id)
 }

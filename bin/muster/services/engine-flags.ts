@@ -4,7 +4,7 @@
 
 import { existsSync } from 'node:fs'
 import { DOCKER_SOCKET, engineTlsFromEnv } from '../../../src/agents/engine-target.ts'
-import { Engine } from '../../../src/agents/registrator/engine.ts'
+import { ContainerEngine } from '../../../src/agents/registrator/engine.ts'
 import { firstEnv } from '../cli/endpoints.ts'
 
 /** The standard socket, and the path at which the original registrator's documentation mounts it in a container. */
@@ -17,9 +17,9 @@ export interface EngineFlags {
 }
 
 /** @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function engineOf({ docker, podman }: EngineFlags): Engine {
-  if (podman !== undefined) return new Engine(podman === true ? PODMAN_SOCKET : podman)
+export function createContainerEngine({ docker, podman }: EngineFlags): ContainerEngine {
+  if (podman !== undefined) return new ContainerEngine(podman === true ? PODMAN_SOCKET : podman)
   const found = DOCKER_SOCKETS.find((path) => existsSync(path)) ?? DOCKER_SOCKETS[0]
   const target = docker ?? firstEnv('DOCKER_HOST') ?? found
-  return new Engine(target, engineTlsFromEnv(target, process.env))
+  return new ContainerEngine(target, engineTlsFromEnv(target, process.env))
 }

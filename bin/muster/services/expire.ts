@@ -1,4 +1,7 @@
-/** `muster expire`: removes unconfirmed instances that `--hold-mass-expiry` keeps listed, for an operator who knows that they are dead. */
+/**
+ * `muster expire`: removes unconfirmed instances, for an operator who knows that they are dead. An instance is unconfirmed if its TTL has
+ * run out, but the server's `--hold-mass-expiry` keeps it listed because its whole service stopped renewing.
+ */
 
 import type { Command } from 'commander'
 import { removeUnconfirmed } from '../../../src/catalog/unconfirmed.ts'
@@ -6,7 +9,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { connectionOf } from '../cli/connection.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
 
@@ -37,7 +40,7 @@ export function addExpire(program: Command): void {
 
 async function run(name: string, onlyId: string | undefined, flags: ConnectionFlags): Promise<number> {
   try {
-    await using client = new MusterClient(await connectionOf(flags))
+    await using client = new MusterClient(await resolveClientOptions(flags))
     let count = 0
     for await (const id of removeUnconfirmed(client, name, onlyId)) {
       print(`${printable(id)}: removed`)

@@ -4,7 +4,7 @@ import type { CheckOptions } from '../../../src/agents/register/checks/check.ts'
 import type { ServiceOptions } from '../../../src/agents/register/service.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { wholeNumber } from '../cli/connection.ts'
-import { collect } from '../cli/go-values.ts'
+import { collectRepeated } from '../cli/go-values.ts'
 import type { AgentFlags } from './agent-flags.ts'
 
 const WEIGHT_MAX = 65_535
@@ -29,7 +29,7 @@ export function addInstanceOptions(command: Command): Command {
     .option('--ip <ADDRESS>', 'the same as --host')
     .option('--id <ID>', 'unique within the service (default: HOSTNAME:NAME:PORT)')
     .option('--proto <tcp|udp>', 'protocol of the port (default: tcp)')
-    .option('--tag <TAG>', 'a tag; may be repeated', collect)
+    .option('--tag <TAG>', 'a tag; may be repeated', collectRepeated)
     .option('--tags <TAGS>', 'tags, separated by commas')
     .option('--attr <KEY=VALUE>', 'metadata; may be repeated', collectPair)
     .option('--weight <N>', 'share of the load (default: 100)', wholeNumber(0, WEIGHT_MAX))
@@ -40,7 +40,7 @@ export function addInstanceOptions(command: Command): Command {
     )
 }
 
-export function serviceOf(
+export function serviceOptionsOf(
   name: string,
   flags: InstanceFlags & AgentFlags,
   check: CheckOptions | undefined,

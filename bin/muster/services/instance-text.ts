@@ -20,13 +20,13 @@ const STATUSES = ['passing', 'warning', 'critical', 'draining'] as const
 const NUMBERED_MAX = 1_000
 
 /** Formats the instances. Every line ends with a line feed. */
-export function instanceText(list: InstanceList, format: InstanceFormat): string {
+export function formatInstances(list: InstanceList, format: InstanceFormat): string {
   if (format === 'json') return `${JSON.stringify(list)}\n`
   return format === 'env' ? environmentText(list) : tableText(list)
 }
 
 /** Formats the services with their instance counts by status. */
-export function servicesText(
+export function formatServices(
   services: ReadonlyMap<string, readonly ServiceInstance[]>,
   format: 'table' | 'json',
 ): string {

@@ -25,7 +25,7 @@ export function addLookupOptions(command: Command): Command {
 }
 
 /** Converts the flags to lookup options. */
-export function lookupOf({ layout, prefix, domain }: LookupFlags): LookOptions {
+export function lookupOptionsOf({ layout, prefix, domain }: LookupFlags): LookOptions {
   return {
     ...(layout === undefined ? {} : { layout }),
     ...(prefix === undefined ? {} : { prefix }),

@@ -11,7 +11,7 @@ const LISTED_IDS_MAX = 10
 
 class InstanceNotFoundError extends Error {}
 
-export async function exitStatusOf(work: () => Promise<void>): Promise<number> {
+export async function runInstanceCommand(work: () => Promise<void>): Promise<number> {
   try {
     await work()
     return EXIT.done
@@ -22,16 +22,16 @@ export async function exitStatusOf(work: () => Promise<void>): Promise<number> {
   }
 }
 
-/** @param given An id or an address. If undefined, the service must have exactly one instance. */
+/** @param idOrAddress If undefined, the service must have exactly one instance. */
 export function findInstance(
   instances: readonly ServiceInstance[],
   name: string,
-  given: string | undefined,
+  idOrAddress: string | undefined,
 ): ServiceInstance {
-  const matches = instances.filter((instance) => given === undefined || matchesIdOrAddress(instance, given))
+  const matches = instances.filter((instance) => idOrAddress === undefined || matchesIdOrAddress(instance, idOrAddress))
   requireSingleId(
     matches.map(({ id }) => id),
-    `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`,
+    `instance${idOrAddress === undefined ? '' : ` "${idOrAddress}"`} of "${name}"`,
     `"${commandLine(['muster', 'discover', name, '--all'])}" lists them`,
   )
   return matches[0] as ServiceInstance

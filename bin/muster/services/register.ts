@@ -10,20 +10,20 @@ import { listCheckForms } from '../../../src/agents/register/checks/kinds.ts'
 import { registerPermanently } from '../../../src/agents/register/permanent.ts'
 import { resolveService, type Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
-import { keysOf } from '../../../src/catalog/layouts/keys.ts'
-import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
+import { registrationKeysOf } from '../../../src/catalog/layouts/keys.ts'
+import type { RegistrationSettingsWithTtl } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
-import { connectionOf } from '../cli/connection.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
+import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { print, printNames } from '../cli/output.ts'
 import { type AgentFlags, addAgentOptions, announceSettingsOf } from './agent-flags.ts'
-import { runAgent, type ServiceSource, type ServiceSourceContext } from './agent-run.ts'
-import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
+import { type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
+import { addCheckOptions, type CheckFlags, checkOptionsOf } from './check-flags.ts'
 import { FileServices } from './file-services.ts'
-import { addInstanceOptions, type InstanceFlags, serviceOf } from './instance-flags.ts'
+import { addInstanceOptions, type InstanceFlags, serviceOptionsOf } from './instance-flags.ts'
 
 interface RegisterFlags extends AgentFlags, CheckFlags, InstanceFlags {
   readonly permanent?: boolean
@@ -80,10 +80,15 @@ export function addRegister(program: Command): void {
   addCheckOptions(addInstanceOptions(command))
     .option('--permanent', 'register without a TTL and exit; muster deregister removes it')
     .option('--file <FILE>', 'register the services in this file: YAML, TOML or JSON')
-    .option('--linger <DURATION>', 'how long to wait between removing the address and stopping the command', spanMs, 0)
+    .option(
+      '--linger <DURATION>',
+      'how long to wait between removing the address and stopping the command',
+      parseTimeUpToDayMs,
+      0,
+    )
   withArgumentRules(addAgentOptions(command), { allowsDashArguments: false })
     .addHelpText('after', HELP)
-    .action(async (name: string | undefined, rest: readonly string[], _options: object, self: Command) => {
+    .action(async (name: string | undefined, commandArgs: readonly string[], _options: object, self: Command) => {
       const flags: RegisterFlags = self.optsWithGlobals()
       if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')
@@ -94,22 +99,27 @@ export function addRegister(program: Command): void {
         self.error(`error: ${option?.long} does not apply to --file: set it in the file`)
       }
       const oneShotFlag = (['once', 'permanent'] as const).find((flag) => flags[flag] === true)
-      if (oneShotFlag !== undefined && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
+      if (oneShotFlag !== undefined && (commandArgs.length > 0 || (flags.file !== undefined && name !== undefined)))
         self.error(`error: --${oneShotFlag} cannot run a COMMAND`)
       if (flags.permanent === true && (flags.ttl ?? flags.once) !== undefined)
         self.error('error: --permanent has no TTL: leave out --ttl and --once')
-      process.exitCode = await withLog(flags, (log) => run(name ?? '', rest, flags, log))
+      process.exitCode = await withLog(flags, (log) => run(name ?? '', commandArgs, flags, log))
     })
 }
 
-async function run(name: string, rest: readonly string[], flags: RegisterFlags, log: CommandLog): Promise<number> {
+async function run(
+  name: string,
+  commandArgs: readonly string[],
+  flags: RegisterFlags,
+  log: CommandLog,
+): Promise<number> {
   const settings = { ...announceSettingsOf(flags), ...(flags.permanent === true && { ttl: 0 }) }
   const { file } = flags
-  const check = checkOf(flags)
-  const command = file === undefined || name === '' ? rest : [name, ...rest]
+  const check = checkOptionsOf(flags)
+  const command = file === undefined || name === '' ? commandArgs : [name, ...commandArgs]
   const read = (): Promise<readonly Service[]> =>
     file === undefined
-      ? Promise.resolve([resolveService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
+      ? Promise.resolve([resolveService(serviceOptionsOf(name, flags, check), settings.ttl, flags.hostname)])
       : readServices(file, settings.ttl, flags.hostname, flags)
   // Report configuration errors before anything is started.
   const services = await read()
@@ -118,7 +128,7 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
     return 0
   }
   if (flags.permanent === true) {
-    await using client = new MusterClient(await connectionOf(flags))
+    await using client = new MusterClient(await resolveClientOptions(flags))
     await registerPermanently(client, services, settings)
     for (const { instance } of services) print(`${printable(instance.id)}: registered`)
     return 0
@@ -129,20 +139,20 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
     log,
     flags,
     settings,
-    connection: await connectionOf(flags),
+    connection: await resolveClientOptions(flags),
     createSource: (context) => fileSource(context, services, file === undefined ? undefined : read),
     program,
     // A command is restarted together with its agent, so it must pass its health check again.
-    takesOver: program === undefined,
+    keepsHealthyStatus: program === undefined,
   })
 }
 
 /** @param read Rereads the services file. Undefined if there is no file. */
 function fileSource(
-  { agent, log }: ServiceSourceContext,
+  { agent, log }: AgentSourceContext,
   services: readonly Service[],
   read: (() => Promise<readonly Service[]>) | undefined,
-): ServiceSource {
+): AgentServiceSource {
   const fileServices = new FileServices(agent, log)
   return {
     start: async () => fileServices.replace(services),
@@ -154,10 +164,10 @@ function fileSource(
 }
 
 /** Prints the path, TTL and value of every key, in the order in which they would be written. */
-export function printKeys(services: readonly Service[], settings: AnnounceSettings): void {
+export function printKeys(services: readonly Service[], settings: RegistrationSettingsWithTtl): void {
   for (const { instance, exposedPort } of services) {
-    for (const { path, value, kind } of keysOf(instance, settings.layouts, { ...settings, exposedPort })) {
-      const ttl = kind === 'shared' || kind === 'inside' || settings.ttl === 0 ? '' : ` ttl=${settings.ttl}`
+    for (const { path, value, kind } of registrationKeysOf(instance, settings.layouts, { ...settings, exposedPort })) {
+      const ttl = kind === 'permanent' || kind === 'inDirectory' || settings.ttl === 0 ? '' : ` ttl=${settings.ttl}`
       printNames([`${path}${ttl}${value === '' ? '' : ` ${value}`}`])
     }
   }

@@ -20,30 +20,30 @@ export interface SafeTtls {
   readonly ttlRefresh: number
   readonly resync: number
   /** One message for each value that was adjusted, with the reason. */
-  readonly notes: readonly string[]
+  readonly warnings: readonly string[]
 }
 
 /** @param resyncDefault In seconds. */
 export function safeTtls(
-  { ttl: given, ttlRefresh: refresh, resync: resyncSeconds }: RegistratorTtls,
+  { ttl: givenTtl, ttlRefresh: refresh, resync: resyncSeconds }: RegistratorTtls,
   resyncDefault: number,
 ): SafeTtls {
-  const notes: string[] = []
-  let ttl = given || Math.max(TTL_S_DEFAULT, HEARTBEATS_PER_TTL * (refresh ?? 0))
-  if (given === 0)
-    notes.push(`-ttl 0 would keep entries for ever if this machine fails: using ${Math.min(ttl, DAY_S)} s`)
+  const warnings: string[] = []
+  let ttl = givenTtl || Math.max(TTL_S_DEFAULT, HEARTBEATS_PER_TTL * (refresh ?? 0))
+  if (givenTtl === 0)
+    warnings.push(`-ttl 0 would keep entries for ever if this machine fails: using ${Math.min(ttl, DAY_S)} s`)
   if (ttl > DAY_S) {
-    notes.push(`a TTL of ${ttl} s is longer than a day: using ${DAY_S} s`)
+    warnings.push(`a TTL of ${ttl} s is longer than a day: using ${DAY_S} s`)
     ttl = DAY_S
   }
   const refreshMax = ttl / HEARTBEATS_PER_TTL
   const isRefreshTooSlow = refresh !== undefined && refresh > refreshMax
   if (isRefreshTooSlow) {
     const seconds = Number(refreshMax.toFixed(1))
-    notes.push(
+    warnings.push(
       `a TTL of ${ttl} s is too short for renewals every ${refresh} s, since one lost renewal would remove healthy instances: renewing every ${seconds} s`,
     )
   }
   const resync = Math.min(resyncSeconds ?? resyncDefault, DAY_S)
-  return { ttl, ttlRefresh: isRefreshTooSlow ? refreshMax : refresh || refreshMax, resync, notes }
+  return { ttl, ttlRefresh: isRefreshTooSlow ? refreshMax : refresh || refreshMax, resync, warnings }
 }

@@ -7,18 +7,18 @@
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { parseCheckText } from '../../../src/agents/register/checks/kinds.ts'
 import {
   type AddressFilter,
   hasAddressFilter,
   ownAddress,
-  ownAddress6,
+  ownIpv6Address,
 } from '../../../src/agents/register/own-address.ts'
 import type { Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { ContainerWatcher } from '../../../src/agents/registrator/container-watcher.ts'
-import type { Engine } from '../../../src/agents/registrator/engine.ts'
+import type { ContainerEngine } from '../../../src/agents/registrator/engine.ts'
 import { InvalidResponseError } from '../../../src/agents/registrator/engine-json.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { inspectContainer } from '../../../src/agents/registrator/inspect.ts'
@@ -27,16 +27,16 @@ import { parseRegistry, type RegistryUri } from '../../../src/agents/registrator
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { parseAddress } from '../../../src/catalog/names.ts'
-import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
+import type { RegistrationSettingsWithTtl } from '../../../src/catalog/settings.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
-import { connectionOf } from '../cli/connection.ts'
+import { resolveClientOptions } from '../cli/connection.ts'
 import { printNotice } from '../cli/exit.ts'
-import { integer, spanMs, withUnit } from '../cli/go-values.ts'
+import { allowTimeUnit, parseGoInteger, parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { type AgentFlags, addAgentOptions, announceSettingsOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
-import { runAgent, type ServiceSource, type ServiceSourceContext } from './agent-run.ts'
-import { type EngineFlags, engineOf } from './engine-flags.ts'
+import { type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
+import { createContainerEngine, type EngineFlags } from './engine-flags.ts'
 import { FileServices } from './file-services.ts'
 import { printKeys } from './register.ts'
 import { safeTtls } from './registrator-ttls.ts'
@@ -118,11 +118,11 @@ export function addRegistrator(program: Command): void {
     .option(
       '--deregister-after <DURATION>',
       'remove the record of a service after it was critical for this long, unless its check says otherwise',
-      spanMs,
+      parseTimeUpToDayMs,
     )
     .option('--file <FILE>', 'register the services in this file too: YAML, TOML or JSON')
     .option('--allow-cmd-checks', 'run the commands that containers give in SERVICE_CHECK_CMD, on this machine')
-  addAgentOptions(command, withUnit(integer))
+  addAgentOptions(command, allowTimeUnit(parseGoInteger))
     .addHelpText('after', HELP)
     .action(async (registry: string | undefined, _options: object, self: Command) => {
       const flags = self.optsWithGlobals<RegistratorFlags>()
@@ -130,13 +130,13 @@ export function addRegistrator(program: Command): void {
     })
 }
 
-async function run(registryText: string | undefined, given: RegistratorFlags, log: CommandLog): Promise<number> {
+async function run(registryText: string | undefined, givenFlags: RegistratorFlags, log: CommandLog): Promise<number> {
   const registry = registryText === undefined ? undefined : parseRegistry(registryText)
-  const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
-  const notes = [...changed]
-  const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
+  const { warnings: ttlWarnings, ...ttlSettings } = safeTtls(givenFlags, RESYNC_S_DEFAULT)
+  const notes = [...ttlWarnings]
+  const flags = { ...givenFlags, ...ttlSettings, deregisterOnExit: givenFlags.deregisterOnExit === true }
   const settings = announceSettingsOf(flags, locationOf(registry))
-  const engine = engineOf(flags)
+  const engine = createContainerEngine(flags)
   const rules = rulesOf(flags)
   if (rules.ip !== (flags.ip ?? ''))
     notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
@@ -153,7 +153,7 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
     settings,
     connection: await connectionTo(registry, flags),
     createSource: (context) => engineSource(context, { engine, rules, flags, settings, services, read, notes }),
-    takesOver: true,
+    keepsHealthyStatus: true,
   })
 }
 
@@ -164,19 +164,20 @@ function locationOf(registry: RegistryUri | undefined): Parameters<typeof announ
 
 /** Endpoint flags take precedence over the registry URI's servers, and those over environment variables. */
 async function connectionTo(registry: RegistryUri | undefined, flags: RegistratorFlags): Promise<ClientOptions> {
-  const named = flags.endpoints ?? flags.endpoint ?? flags.peers
-  if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(flags)
-  return connectionOf({ ...flags, endpoints: registry.endpoints.join(',') })
+  const endpointsFlag = flags.endpoints ?? flags.endpoint ?? flags.peers
+  if (registry === undefined || registry.endpoints.length === 0 || endpointsFlag !== undefined)
+    return resolveClientOptions(flags)
+  return resolveClientOptions({ ...flags, endpoints: registry.endpoints.join(',') })
 }
 
 /** Reads the services of `--file` and marks them as owned by this registrator. */
 async function readFileServices(
   file: string | undefined,
   { hostName, deregisterAfter }: ContainerRules,
-  { ttl }: AnnounceSettings,
-  choice: AddressFilter,
+  { ttl }: RegistrationSettingsWithTtl,
+  addressFilter: AddressFilter,
 ): Promise<readonly Service[]> {
-  const read = file === undefined ? [] : await readServices(file, ttl, hostName, choice)
+  const read = file === undefined ? [] : await readServices(file, ttl, hostName, addressFilter)
   return read.map((service) => ({
     ...service,
     instance: { ...service.instance, agent: hostName },
@@ -188,10 +189,10 @@ async function readFileServices(
 }
 
 interface EngineSourceOptions {
-  readonly engine: Engine
+  readonly engine: ContainerEngine
   readonly rules: ContainerRules
   readonly flags: RegistratorFlags
-  readonly settings: AnnounceSettings
+  readonly settings: RegistrationSettingsWithTtl
   /** The services of `--file`. */
   readonly services: readonly Service[]
   /** Reads the file again. */
@@ -201,9 +202,9 @@ interface EngineSourceOptions {
 }
 
 function engineSource(
-  { agent, store, log, signal }: ServiceSourceContext,
+  { agent, store, log, signal }: AgentSourceContext,
   options: EngineSourceOptions,
-): ServiceSource {
+): AgentServiceSource {
   const { engine, rules, flags, settings, services, read, notes } = options
   for (const note of notes) log.warn({}, note)
   const { hostName } = rules
@@ -224,11 +225,14 @@ function engineSource(
         log.warn({ err: error }, 'cannot look for stale entries: trying again at the next comparison')
     }
   }
-  const follower = new ContainerWatcher({
+  const containerWatcher = new ContainerWatcher({
     ...{ engine, agent, rules, ttl, deregister: flags.deregister, relistMs: resyncMs, log },
     onListed: flags.cleanup ? removeStaleEntries : async () => {},
   })
-  /** Nothing may be registered before the host lock is held. A reload that is requested meanwhile runs afterwards. */
+  /**
+   * The host lock lets only one registrator run per host, and nothing may be registered before it is held. A reload that is requested
+   * meanwhile sets the state to `changed`, and runs afterwards.
+   */
   let state: 'waiting' | 'changed' | 'begun' = 'waiting'
   const reload = (): void => {
     if (state === 'begun') void fileServices.reload(read)
@@ -236,17 +240,17 @@ function engineSource(
   }
   return {
     start: async () => {
-      await hostLock.claim(signal)
+      await hostLock.acquire(signal)
       fileServices.replace(services)
       if (state === 'changed') await fileServices.reload(read)
       state = 'begun'
-      await follower.start()
+      await containerWatcher.start()
     },
     reload: flags.file === undefined ? undefined : reload,
-    resync: () => follower.relist(),
+    resync: () => containerWatcher.relist(),
     end: async () => {
       fileServices.end()
-      await follower.close()
+      await containerWatcher.close()
     },
     // Release the lock only after all keys are removed. A successor writes the same values, which would be mistaken for ours and removed.
     release: () => hostLock.close(),
@@ -262,43 +266,43 @@ function rulesOf(flags: RegistratorFlags): ContainerRules {
     // Drop any port from `--ip`, because each service has its own.
     ip: parseAddress(flags.ip ?? '')?.host ?? flags.ip ?? '',
     ownAddress: ownAddress(flags),
-    ownAddress6: ownAddress6(flags),
+    ownIpv6Address: ownIpv6Address(flags),
     internal: flags.internal === true,
     explicit: flags.explicit === true,
     ipLabel: flags.useIpFromLabel ?? '',
     tags: flags.tags ?? '',
     initialStatus: flags.initialStatus,
     envAttrs: flags.envAttrs,
-    checkDefault: flags.checkDefault === undefined ? undefined : parseCheckText(flags.checkDefault),
+    defaultCheck: flags.checkDefault === undefined ? undefined : parseCheckText(flags.checkDefault),
     deregisterAfter: flags.deregisterAfter === undefined ? undefined : flags.deregisterAfter / 1000,
     allowsCommands: flags.allowCmdChecks === true,
   }
 }
 
 async function dryRun(
-  engine: Engine,
+  engine: ContainerEngine,
   rules: ContainerRules,
   services: readonly Service[],
-  settings: AnnounceSettings,
+  settings: RegistrationSettingsWithTtl,
 ): Promise<number> {
   const { signal } = new AbortController()
   const note = ({ container, err }: { container?: string; err?: Error }, message: string): void =>
     printNotice([container, message, err?.message].filter(Boolean).join(': '))
-  const inspectOptions = { rules, ttl: settings.ttl, log: { ...SILENT, info: note, warn: note } }
+  const inspectOptions = { rules, ttl: settings.ttl, log: { ...SILENT_LOG, info: note, warn: note } }
   printKeys(services, settings)
   const { containers, itemError } = await engine.list(signal)
-  const missing = itemError === undefined ? [] : [`some of the list: ${itemError.message}`]
+  const skippedItems = itemError === undefined ? [] : [`some of the list: ${itemError.message}`]
   for (const [id, isRunning] of containers) {
     try {
       const inspected = isRunning ? await inspectContainer(engine, id, inspectOptions, signal) : undefined
       printKeys(inspected?.services ?? [], settings)
     } catch (error) {
       if (!(error instanceof RegisterError && error.cause instanceof InvalidResponseError)) throw error
-      missing.push(`container ${id}: ${error.cause.message}`)
+      skippedItems.push(`container ${id}: ${error.cause.message}`)
     }
   }
-  for (const what of missing) printNotice(`left out: ${what}`)
-  return missing.length === 0 ? 0 : 1
+  for (const skipped of skippedItems) printNotice(`left out: ${skipped}`)
+  return skippedItems.length === 0 ? 0 : 1
 }
 
 function parseDeregisterMode(text: string): 'always' | 'on-success' {

@@ -7,9 +7,9 @@ import { ETCD_FOLDER, hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf } from '../../../src/disk/etcd/rows.ts'
 import type { ProgressDisplay } from '../cli/progress.ts'
-import { protectionOf } from './protection.ts'
+import type { ExportSource } from './export-source.ts'
+import { guestAccessOf } from './guest-access.ts'
 import { savedTree } from './saved-tree.ts'
-import type { ExportSource } from './source.ts'
 
 /**
  * Opens the keys at and below `prefix` in etcd's `dataDir`.
@@ -30,9 +30,17 @@ export async function openEtcdData(
   const data = await readEtcd(dataDir, walDir)
   if (data.store.keys.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${dataDir} has nothing at ${prefix}`)
-  if (data.usesApi3) display.printMessage("there are keys of etcd's v3 API too: they stay where they are")
+  if (data.hasV3Keys) display.printMessage("there are keys of etcd's v3 API too: they stay where they are")
   const { internal } = data.store
-  const protection = protectionOf(internal.find('/2/enabled')?.value === 'true', internal.find('/2/roles/guest')?.value)
-  const saved = { index: data.store.index, clusterId: data.clusterId, clockMs: data.aliveMs, keys: () => keysOf(data) }
-  return { source: savedTree(saved, prefix), hidden: true, ...protection }
+  const guestAccess = guestAccessOf(
+    internal.find('/2/enabled')?.value === 'true',
+    internal.find('/2/roles/guest')?.value,
+  )
+  const saved = {
+    index: data.store.index,
+    clusterId: data.clusterId,
+    clockMs: data.lastRunningAtMs,
+    keys: () => keysOf(data),
+  }
+  return { source: savedTree(saved, prefix), hidden: true, ...guestAccess }
 }

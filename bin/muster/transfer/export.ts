@@ -2,7 +2,7 @@
  * `muster export`: writes the keys of a cluster as JSON lines.
  *
  * This file has the flags and exit status, and makes sure that the output file appears only when it is complete. The export itself is in
- * `src/agents/transfer/`.
+ * `src/agents/transfer/`. Hidden keys have names that begin with `_`. etcd does not list them, so they have to be searched for.
  */
 
 import { createWriteStream } from 'node:fs'
@@ -26,12 +26,12 @@ import type { ClientOptions } from '../../../src/client/options.ts'
 import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { DraftFile } from '../../../src/platform/replace-file.ts'
-import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
+import { type ConnectionFlags, keyPath, resolveClientOptions, wholeSeconds } from '../cli/connection.ts'
 import { EXIT, handleTransferSignals, reportTransferFailure } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
 import { formatCount, ProgressDisplay } from '../cli/progress.ts'
-import { sourceProtection } from './protection.ts'
-import type { ExportSource } from './source.ts'
+import type { ExportSource } from './export-source.ts'
+import { fetchSourceGuestAccess } from './guest-access.ts'
 
 interface ExportFlags {
   readonly fromDataDir?: string
@@ -71,7 +71,7 @@ export function addExport(program: Command): void {
     .command('export')
     .description('write keys to a file: JSON lines, YAML, JSON or TOML')
     .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
-    .option('--hidden <PATH>', 'also export this hidden path of an etcd; may be repeated', collect)
+    .option('--hidden <PATH>', 'also export this hidden path of an etcd; may be repeated', collectKeyPaths)
     .option('--from-data-dir <DIR>', 'read the data directory of a stopped etcd; needs no server')
     .option('--wal-dir <DIR>', 'with --from-data-dir: the --wal-dir of that etcd, if it had one')
     .option('--from-snapshot <FILE>', 'read a snapshot file, or standard input with -; needs no server')
@@ -103,7 +103,7 @@ export function addExport(program: Command): void {
     })
 }
 
-function collect(path: string, before: readonly string[] = []): readonly string[] {
+function collectKeyPaths(path: string, before: readonly string[] = []): readonly string[] {
   return [...before, keyPath(path)]
 }
 
@@ -118,10 +118,10 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   const writeFailure = new AbortController()
   try {
     // Connect before creating any file, because the process may exit at the password prompt.
-    const isLive = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
+    const readsFromCluster = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
     // `--local` uses only the given member, so do not discover the others.
-    const options = isLive
-      ? await connectionOf(flags.local === true ? { ...connection, sync: false } : connection)
+    const options = readsFromCluster
+      ? await resolveClientOptions(flags.local === true ? { ...connection, sync: false } : connection)
       : undefined
     client = options && new MusterClient(options)
     // Write to a pipe or a device directly, because renaming a draft would replace it with a regular file.
@@ -147,9 +147,9 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     if (output !== undefined) {
       out.end()
       await finished(out)
-      const former = draft && (await commitCopy(draft, (path) => reasonNotToOverwrite(path, header)))
-      if (former !== undefined) display.printMessage(formerCopyText(former))
-      display.result({ nodes, digest, index: header.index }, [
+      const formerCopy = draft && (await commitCopy(draft, (path) => reasonNotToOverwrite(path, header)))
+      if (formerCopy !== undefined) display.printMessage(formerCopyText(formerCopy))
+      display.printResult({ nodes, digest, index: header.index }, [
         `${output}: ${formatCount(nodes)} nodes at index ${header.index}`,
       ])
     }
@@ -189,34 +189,41 @@ async function openClusterSource(
   signal: AbortSignal,
 ): Promise<ExportSource> {
   const { prefix, local = false } = flags
-  const hidden = await listsHidden(client, { signal })
+  const listsAllHiddenKeys = await listsHidden(client, { signal })
   const retry = new Retrier('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
     display.note('waiting', error.message),
   )
   const metadata = await retry.run(async () => {
-    const call = { signal, endpoint: local ? undefined : (await readBarrier(client, signal)).endpoint }
-    return { ...(await sourceProtection(client, options, call)), founding: await fetchIncarnation(client, call) }
+    const callOptions = { signal, endpoint: local ? undefined : (await readBarrier(client, signal)).endpoint }
+    return {
+      ...(await fetchSourceGuestAccess(client, options, callOptions)),
+      founding: await fetchIncarnation(client, callOptions),
+    }
   })
   const reader = local ? client : new QuorumReader(client)
   // The backup role may list the whole tree, but may not read a single key.
-  await retry.run(() => requirePathExists(reader, prefix, { signal }, hidden))
+  await retry.run(() => requirePathExists(reader, prefix, { signal }, listsAllHiddenKeys))
   const hiddenPaths = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...(flags.hidden ?? [])], prefix)
-  if (!hidden) await searchHidden({ source: client, path: prefix, retry, hidden: hiddenPaths, report: display, signal })
+  if (!listsAllHiddenKeys)
+    await searchHidden({ source: client, path: prefix, retry, hidden: hiddenPaths, report: display, signal })
   const paths = new PathMap(prefix, prefix)
   const source = new LiveTree({
     client: reader,
     paths,
     side: 'source',
-    listsHidden: hidden,
+    listsHidden: listsAllHiddenKeys,
     hidden: hiddenPaths,
     retry,
   })
-  return { source, hidden, ...metadata }
+  return { source, hidden: listsAllHiddenKeys, ...metadata }
 }
 
-/** Returns the cluster's incarnation id. Undefined if the server has none, or does not show it to this user. */
-async function fetchIncarnation(client: MusterClient, call: CallOptions): Promise<string | undefined> {
-  const { status, text, endpoint } = await client.request('GET', '/muster/v1/status', call)
+/**
+ * Returns the cluster's incarnation id, a random id that it got when it was bootstrapped. The field is called `founding`. Undefined if the
+ * server has none, or does not show it to this user.
+ */
+async function fetchIncarnation(client: MusterClient, callOptions: CallOptions): Promise<string | undefined> {
+  const { status, text, endpoint } = await client.request('GET', '/muster/v1/status', callOptions)
   if (status !== 200) return undefined
   const { founding, clusterId } = parseStatus(JSON.parse(text), endpoint)
   // As in a snapshot, a cluster that predates incarnation ids uses its cluster id, which differs from any later incarnation id.

@@ -14,9 +14,9 @@ import { finished, pipeline } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
-import { type GuestRead, refuseExposure } from '../../../src/agents/transfer/exposure.ts'
+import { assertNoExposure, type GuestReadPatterns } from '../../../src/agents/transfer/exposure.ts'
 import type { ExportHeader } from '../../../src/agents/transfer/file-format.ts'
-import { type ImportResult, LiveImport } from '../../../src/agents/transfer/import.ts'
+import { type ClusterImportResult, LiveImport } from '../../../src/agents/transfer/import.ts'
 import { importFile } from '../../../src/agents/transfer/import-file.ts'
 import { listsHidden } from '../../../src/agents/transfer/live-tree.ts'
 import { newCounts, type TransferCounts } from '../../../src/agents/transfer/progress.ts'
@@ -27,17 +27,17 @@ import { MusterClient } from '../../../src/client/client.ts'
 import {
   addSourceOptions,
   type ConnectionFlags,
-  connectionOf,
   keyPath,
+  resolveClientOptions,
+  resolveSourceClientOptions,
   type SourceClusterFlags,
-  sourceConnectionOf,
   wholeNumber,
   wholeSeconds,
 } from '../cli/connection.ts'
 import { EXIT, EXIT_HELP, handleTransferSignals, reportTransferFailure } from '../cli/exit.ts'
 import { setHintContext } from '../cli/hints.ts'
 import { formatCount, ProgressDisplay } from '../cli/progress.ts'
-import { liveProtection, sourceProtection } from './protection.ts'
+import { fetchGuestAccess, fetchSourceGuestAccess } from './guest-access.ts'
 import { isSnapshotFile, openSnapshotTree } from './snapshot-tree.ts'
 
 /** How many differing or refused keys are listed. */
@@ -106,7 +106,7 @@ export function addImport(program: Command): void {
     .option('--to <URLS>', 'client URLs of the target cluster; the same as --endpoints')
     .option('--prefix <PATH>', 'copy only this directory or key', keyPath)
     .option('--to-prefix <PATH>', 'path in the target (default: the same as --prefix)', keyPath)
-    .option('--hidden <PATH>', 'also copy this hidden path, such as /_state; may be repeated', collect)
+    .option('--hidden <PATH>', 'also copy this hidden path, such as /_state; may be repeated', collectKeyPaths)
     .option('--once', 'copy, catch up with changes made meanwhile, verify and exit')
     .option('--cut-over', 'follow the source until it is idle, then verify and exit')
     .option('--delete', 'remove keys from the target that the source does not have')
@@ -132,7 +132,7 @@ export function addImport(program: Command): void {
     })
 }
 
-function collect(path: string, before: readonly string[] = []): readonly string[] {
+function collectKeyPaths(path: string, before: readonly string[] = []): readonly string[] {
   return [...before, keyPath(path)]
 }
 
@@ -144,8 +144,8 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
   const clients: MusterClient[] = []
   try {
     const { from, to } = flags
-    setHintContext({ hasSource: from !== undefined })
-    const targetOptions = await connectionOf(to === undefined ? flags : { ...flags, endpoints: to })
+    setHintContext({ hasSourceCluster: from !== undefined })
+    const targetOptions = await resolveClientOptions(to === undefined ? flags : { ...flags, endpoints: to })
     const target = new MusterClient(targetOptions)
     clients.push(target)
     const targetListsHidden = await listsHidden(target, { signal })
@@ -159,52 +159,52 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       counts,
       signal,
     }
-    const retry = (side: 'source' | 'target'): Retrier =>
+    const retrierFor = (side: 'source' | 'target'): Retrier =>
       new Retrier(side, common.retryTimeoutMs, signal, (error) =>
         display.note('waiting', `the ${side}: ${error.message}`),
       )
-    const checkProtection = async (source: GuestRead, paths: PathMap): Promise<void> => {
+    const refuseIfKeysExposed = async (source: GuestReadPatterns, paths: PathMap): Promise<void> => {
       if (flags.allowPublic === true || source?.includes('*') === true) return
-      const { guestRead } = await retry('target').run(async () => {
+      const { guestRead } = await retrierFor('target').run(async () => {
         const { endpoint } = await readBarrier(target, signal)
-        return liveProtection(target, targetOptions, { signal, endpoint })
+        return fetchGuestAccess(target, targetOptions, { signal, endpoint })
       })
-      refuseExposure(source, guestRead, paths)
+      assertNoExposure(source, guestRead, paths)
     }
     if (from === undefined) {
       const onChecked = (nodes: number, { guestRead }: ExportHeader, paths: PathMap): Promise<void> => {
         display.setTotal(nodes)
-        return checkProtection(guestRead, paths)
+        return refuseIfKeysExposed(guestRead, paths)
       }
       const { prefix, toPrefix } = flags
       const importFrom = async (inputPath: string | undefined): Promise<number> =>
-        withFile(await sourceOf(inputPath, flags, display, signal), async (path) =>
+        withFile(await toExportFileSource(inputPath, flags, display, signal), async (path) =>
           reportResult(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
         )
       return await (file === undefined ? importFrom(file) : withFile(await spoolIfPipe(file), importFrom))
     }
-    const sourceOptions = await sourceConnectionOf(flags, from)
+    const sourceOptions = await resolveSourceClientOptions(flags, from)
     const source = new MusterClient(sourceOptions)
     clients.push(source)
     const sourceListsHidden = await listsHidden(source, { signal })
     const { prefix = '/', local: isLocal = false } = flags
     const paths = new PathMap(prefix, flags.toPrefix ?? prefix)
-    const { guestRead } = await retry('source').run(async () => {
+    const { guestRead } = await retrierFor('source').run(async () => {
       const endpoint = isLocal ? undefined : (await readBarrier(source, signal)).endpoint
-      return sourceProtection(source, sourceOptions, { signal, endpoint })
+      return fetchSourceGuestAccess(source, sourceOptions, { signal, endpoint })
     })
-    await checkProtection(guestRead, paths)
-    const live = new LiveImport({
+    await refuseIfKeysExposed(guestRead, paths)
+    const liveImport = new LiveImport({
       ...common,
       source,
-      isLocal,
+      skipsSourceQuorum: isLocal,
       paths,
       sourceListsHidden,
       hiddenPaths: flags.hidden ?? [],
       quietMs: flags.quietFor * 1000,
       cutOver,
     })
-    return reportResult(display, await live.run())
+    return reportResult(display, await liveImport.run())
   } catch (error) {
     return reportTransferFailure(display, error, signal, describePartialImport(counts))
   } finally {
@@ -233,7 +233,7 @@ async function spoolIfPipe(file: string): Promise<FileSource> {
   return found?.isFIFO() === true ? (out) => pipeline(createReadStream(file), out) : file
 }
 
-async function sourceOf(
+async function toExportFileSource(
   file: string | undefined,
   flags: ImportFlags,
   display: ProgressDisplay,
@@ -274,9 +274,16 @@ function truncateMiddle(text: string): string {
   return text.length <= NAME_CHARS_SHOWN ? text : `${text.slice(0, half)}…${text.slice(-half)}`
 }
 
-/** Prints the result and returns the exit status. */
-function reportResult(display: ProgressDisplay, { verdict, index, refused, refusedCount }: ImportResult): number {
-  const { equal, sourceNodes, targetNodes, sourceDigest, targetDigest, differences, differenceCount, extras } = verdict
+/**
+ * Prints the result and returns the exit status. `settled` counts nodes that differed during verification but were equal when compared
+ * again, and `extras` counts nodes that only the target has.
+ */
+function reportResult(
+  display: ProgressDisplay,
+  { verification, index, refused, refusedCount }: ClusterImportResult,
+): number {
+  const { equal, sourceNodes, targetNodes, sourceDigest, targetDigest, differences, differenceCount, extras } =
+    verification
   const lines: string[] = []
   if (refusedCount > 0) {
     lines.push(`refused by the target: ${formatCount(refusedCount)}`)
@@ -288,11 +295,11 @@ function reportResult(display: ProgressDisplay, { verdict, index, refused, refus
     for (const { path, kind } of differences.slice(0, NAMES_SHOWN)) lines.push(`  ${kind}: ${truncateMiddle(path)}`)
     if (differenceCount > NAMES_SHOWN) lines.push(`  and ${formatCount(differenceCount - NAMES_SHOWN)} more`)
   }
-  if (verdict.settled > 0)
-    lines.push(`${formatCount(verdict.settled)} nodes were changing; compared by themselves they are equal`)
+  if (verification.settled > 0)
+    lines.push(`${formatCount(verification.settled)} nodes were changing; compared by themselves they are equal`)
   if (extras > 0) {
     lines.push(`${formatCount(extras)} nodes are only at the target and were left as they are (--delete removes them)`)
-    lines.push(`  for example ${verdict.extraPaths.map(truncateMiddle).join(', ')}`)
+    lines.push(`  for example ${verification.extraPaths.map(truncateMiddle).join(', ')}`)
   }
   lines.push(`source: ${formatCount(sourceNodes)} nodes, digest ${sourceDigest}`)
   lines.push(`target: ${formatCount(targetNodes)} nodes, digest ${targetDigest}`)
@@ -306,9 +313,9 @@ function reportResult(display: ProgressDisplay, { verdict, index, refused, refus
     lines.push('  watchers that come along and wait for an index of the source would wait long. See docs/copying.md')
   }
   if (equal) lines.push('equal')
-  display.result(
+  display.printResult(
     {
-      ...{ equal, sourceNodes, targetNodes, sourceDigest, targetDigest, extras, settled: verdict.settled },
+      ...{ equal, sourceNodes, targetNodes, sourceDigest, targetDigest, extras, settled: verification.settled },
       ...{ differenceCount, differences, refusedCount, refused, index },
     },
     lines,

@@ -8,9 +8,9 @@ import { TransferError } from '../../../src/agents/transfer/errors.ts'
 import { nodesOf, readContents } from '../../../src/disk/backup/contents.ts'
 import { isSnapshot } from '../../../src/disk/backup/format.ts'
 import { LAST_SNAPSHOT_KEY } from '../../../src/disk/backup/last-snapshot.ts'
-import { protectionOf } from './protection.ts'
+import type { ExportSource } from './export-source.ts'
+import { guestAccessOf } from './guest-access.ts'
 import { savedTree } from './saved-tree.ts'
-import type { ExportSource } from './source.ts'
 
 /** Enough leading bytes to recognize a snapshot. */
 const SIGNATURE_BYTES_MAX = 64
@@ -28,7 +28,10 @@ export async function isSnapshotFile(path: string): Promise<boolean> {
   }
 }
 
-/** Opens the keys of a snapshot at and below `prefix`. @throws BackupError, or TransferError if there is nothing at `prefix`. */
+/**
+ * Opens the keys of a snapshot at and below `prefix`. A snapshot includes all hidden keys, and `founding` identifies the incarnation of its
+ * cluster. @throws BackupError, or TransferError if there is nothing at `prefix`.
+ */
 export async function openSnapshotTree(file: string, prefix: string): Promise<ExportSource> {
   const contents = await readContents(file)
   const { tree, auth } = contents.store
@@ -38,9 +41,9 @@ export async function openSnapshotTree(file: string, prefix: string): Promise<Ex
     for (const node of nodesOf(tree.find('/'))) if (node.key !== LAST_SNAPSHOT_KEY) yield node
   }
   return {
-    source: savedTree({ ...contents.head, keys }, prefix),
+    source: savedTree({ ...contents.header, keys }, prefix),
     hidden: true,
-    founding: contents.head.founding,
-    ...protectionOf(auth.enabled, auth.get('roles', 'guest')),
+    founding: contents.header.founding,
+    ...guestAccessOf(auth.enabled, auth.get('roles', 'guest')),
   }
 }

@@ -40,7 +40,7 @@ export function parseResponse<T>({ status, text, endpoint, denial }: RawAnswer, 
   if (status < 300) return JSON.parse(text || '{}') as T
   if (status === 404 && !text.startsWith('{'))
     throw new RangeError(`${endpoint} cannot do this: it is no member of muster, or a proxy lets only /v2 through`)
-  throw errorOf({ status, text, denial, index: 0, reads: method === 'GET', earlier: undefined })
+  throw errorOf({ status, text, denial, index: 0, isRead: method === 'GET', earlierError: undefined })
 }
 
 export function postAccess(client: ClusterClient, request: AccessRequest): Promise<AccessResponse> {

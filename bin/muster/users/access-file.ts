@@ -8,11 +8,11 @@ import * as v from 'valibot'
 import type { AccessJson } from '../../../src/api.ts'
 import { parseWith } from '../../../src/platform/schema.ts'
 import { permissionPatterns } from '../../../src/rollout/records.ts'
-import { convertWith, nameMap, objectOf, readTextYaml } from '../cli/yaml-schema.ts'
-import { serviceUser } from '../config/group-name.ts'
+import { convertWith, nameMap, objectOf, readYamlAsStrings } from '../cli/yaml-schema.ts'
+import { serviceUsername } from '../config/group-name.ts'
 
 const SERVICE_NAME = /^(?=.{1,100}$)[A-Za-z0-9][\w.-]*(\/[A-Za-z0-9][\w.-]*)*$/
-const SECRET = /passw|token|secret/i
+const SECRET_FIELD_NAME = /passw|token|secret/i
 
 /**
  * Returns the user and role with which a service can register itself, discover others, read its configuration and join its rollout group.
@@ -23,7 +23,7 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
     throw new RangeError(
       `cannot name a service "${name}": expected up to 100 letters, digits, dots, dashes, _ and slashes, and not root`,
     )
-  const user = serviceUser(name)
+  const user = serviceUsername(name)
   const role = `service:${user}`
   const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...permissionPatterns(user)]
   const write = [...patternsOf(`/services/${name}`), ...permissionPatterns(user)]
@@ -32,7 +32,7 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
 
 const STRING_LIST = v.nullish(v.array(v.string(), 'expected a list, such as [a, b]'), [])
 const NO_SECRETS = v.check(
-  (value: unknown) => !(value instanceof Map && [...value.keys()].some((name) => SECRET.test(String(name)))),
+  (value: unknown) => !(value instanceof Map && [...value.keys()].some((name) => SECRET_FIELD_NAME.test(String(name)))),
   'an access file holds no secrets; use muster token add, or muster user passwd',
 )
 const PATTERNS = v.pipe(
@@ -49,7 +49,7 @@ const SERVICE_NAMES = v.pipe(
   v.transform((names) => names.map((name) => [name, { roles: [] }] as const)),
 )
 const SERVICES = nameMap(withoutSecrets(objectOf({ roles: STRING_LIST })))
-const FILE = objectOf({
+const ACCESS_FILE_SCHEMA = objectOf({
   services: v.optional(
     v.lazy((services) => (Array.isArray(services) ? SERVICE_NAMES : SERVICES)),
     [],
@@ -60,10 +60,10 @@ const FILE = objectOf({
 
 /** @throws Error with a one-sentence message, to be printed after the file name. */
 export function parseAccessFile(text: string): AccessJson {
-  const document = readTextYaml(text)
+  const document = readYamlAsStrings(text)
   // With --prune, an accidentally emptied file would remove all users and roles.
   if (document === null) throw new Error('it is empty')
-  const file = parseWith(withoutSecrets(FILE), document)
+  const file = parseWith(withoutSecrets(ACCESS_FILE_SCHEMA), document)
   const services = [...file.services].map(([name, { roles }]) => serviceAccess(name, roles))
   const roles = [...file.roles].map(([role, { read, write, readwrite }]) => ({
     role,

@@ -51,7 +51,7 @@ export function addAccess(program: Command): void {
     .action((file: string, flags: AccessFlags) => withClient(command, (client) => apply(client, file, flags)))
 }
 
-function read(file: string): AccessJson {
+function readAccessFile(file: string): AccessJson {
   try {
     return parseAccessFile(readTextFile(file === '-' ? 0 : file))
   } catch (error) {
@@ -60,7 +60,7 @@ function read(file: string): AccessJson {
 }
 
 async function apply(client: ClusterClient, file: string, flags: AccessFlags): Promise<number> {
-  const wanted = { ...read(file), prune: flags.prune === true }
+  const wanted = { ...readAccessFile(file), prune: flags.prune === true }
   const { index, changes } = await postAccess(client, { ...wanted, dryRun: true })
   const summary = pluralize(changes.length, 'change')
   printLines(changes.length === 0 ? ['Nothing to change.'] : changeLines(changes))

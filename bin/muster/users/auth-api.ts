@@ -6,14 +6,14 @@ import { type AuthClient, type AuthPath, type PeerPortInfo, UPDATE_ONLY } from '
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { parseErrorMessage } from '../cluster/members.ts'
 import { EtcdctlCluster, type EtcdctlRequest, parseJson } from '../etcdctl/cluster.ts'
-import { adminCommandError, CommandFailed, STATUS } from '../etcdctl/failures.ts'
+import { adminCommandError, CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
 
 class RequestRefused extends CommandFailed {
   readonly httpStatus: number
 
   constructor(httpStatus: number, message: string) {
-    super(STATUS.error, message)
+    super(ETCDCTL_EXIT.error, message)
     this.httpStatus = httpStatus
   }
 }
@@ -89,7 +89,7 @@ export class AuthApi implements AuthClient {
   async #send(request: EtcdctlRequest, createdError?: string): Promise<unknown> {
     try {
       const { status, text } = await this.#cluster.send(request)
-      if (status === 201 && createdError !== undefined) throw new CommandFailed(STATUS.error, createdError)
+      if (status === 201 && createdError !== undefined) throw new CommandFailed(ETCDCTL_EXIT.error, createdError)
       if (status !== 200 && status !== 201) throw new RequestRefused(status, parseErrorMessage(text))
       return text.trim() === '' ? {} : parseJson(text)
     } catch (error) {

@@ -7,11 +7,11 @@ import type { Command } from 'commander'
 import { createRole, deleteRole } from '../../../src/auth/procedures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { collect } from '../cli/go-values.ts'
-import { hint } from '../cli/hints.ts'
+import { collectRepeated } from '../cli/go-values.ts'
+import { printHint } from '../cli/hints.ts'
 import { print, printLine } from '../cli/output.ts'
-import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
+import { addCommandGroup, addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
 import { cleanPath } from '../etcdctl/go-url.ts'
 import { AuthApi } from './auth-api.ts'
 import { addAuthCommands } from './authentication.ts'
@@ -25,40 +25,42 @@ interface RoleFlags extends ConnectionFlags {
 }
 
 /** Go writes a nil slice as null. */
-type PatternList = readonly string[] | null
+type PatternListJson = readonly string[] | null
 
 interface RoleJson {
   readonly role?: string
-  readonly permissions?: { readonly kv?: { readonly read?: PatternList; readonly write?: PatternList } }
+  readonly permissions?: { readonly kv?: { readonly read?: PatternListJson; readonly write?: PatternListJson } }
 }
 
 const NO_PERMISSIONS = { kv: { read: null, write: null } }
 
 export function addRoleCommands(program: Command): void {
   const role = addCommandGroup(program, 'role', 'manage roles and their permissions')
-  addCommand(role, 'add', 'add a role', '<role>')
-    .addHelpText('after', examples('role add reader'))
+  addEtcdctlCommand(role, 'add', 'add a role', '<role>')
+    .addHelpText('after', formatExamples('role add reader'))
     .action(etcdctlAction(add))
-  addCommand(role, 'get', 'show the permissions of a role', '<role>')
-    .addHelpText('after', examples('role get reader'))
+  addEtcdctlCommand(role, 'get', 'show the permissions of a role', '<role>')
+    .addHelpText('after', formatExamples('role get reader'))
     .action(etcdctlAction(get))
-  addCommand(role, 'list', 'list all roles').addHelpText('after', examples('role list')).action(etcdctlAction(list))
-  addCommand(role, 'remove', 'remove a role, and revoke it from its users', '<role>')
-    .addHelpText('after', examples('role remove reader'))
+  addEtcdctlCommand(role, 'list', 'list all roles')
+    .addHelpText('after', formatExamples('role list'))
+    .action(etcdctlAction(list))
+  addEtcdctlCommand(role, 'remove', 'remove a role, and revoke it from its users', '<role>')
+    .addHelpText('after', formatExamples('role remove reader'))
     .action(etcdctlAction(remove))
   for (const verb of ['grant', 'revoke'] as const) {
-    addCommand(
+    addEtcdctlCommand(
       role,
       verb,
       verb === 'grant' ? 'grant a role access to keys' : 'revoke the access of a role to keys',
       '<role>',
     )
-      .option('--path <PATH>', 'a key, or a prefix that ends in *; may be repeated', collect)
-      .option('--dir <PATH>', 'a directory and everything below it; may be repeated', collect)
+      .option('--path <PATH>', 'a key, or a prefix that ends in *; may be repeated', collectRepeated)
+      .option('--dir <PATH>', 'a directory and everything below it; may be repeated', collectRepeated)
       .option('--read', 'read access')
       .option('--write', 'write access')
       .option('--rw, --readwrite', 'read and write access')
-      .addHelpText('after', examples(`role ${verb} reader --dir /services --read`))
+      .addHelpText('after', formatExamples(`role ${verb} reader --dir /services --read`))
       .action(etcdctlAction((cmd) => changePermissions(cmd, verb)))
   }
   addAuthCommands(program)
@@ -69,24 +71,24 @@ async function add(cmd: Command): Promise<void> {
   await using api = await AuthApi.open(cmd)
   const formerHolders = await createRole(api, name).catch((error: unknown) => {
     throw api.statusOf(error) === 409 || name === 'root'
-      ? new CommandFailed(STATUS.error, `Role ${name} already exists`)
+      ? new CommandFailed(ETCDCTL_EXIT.error, `Role ${name} already exists`)
       : error
   })
   printLine(`Role ${name} created`)
-  if (formerHolders.length > 0) hint(`an earlier role of this name was revoked from ${formerHolders.join(', ')}`)
+  if (formerHolders.length > 0) printHint(`an earlier role of this name was revoked from ${formerHolders.join(', ')}`)
 }
 
 async function get(cmd: Command): Promise<void> {
   const name = roleNameArg(cmd)
   await using api = await AuthApi.open(cmd)
   const { role = '', permissions } = (await api.request('GET', ['roles', name])) as RoleJson
-  const lines = (patterns?: PatternList): readonly string[] => (patterns ?? []).map((one) => `\t${printable(one)}`)
+  const lines = (patterns?: PatternListJson): readonly string[] => (patterns ?? []).map((one) => `\t${printable(one)}`)
   const { read, write } = permissions?.kv ?? {}
   print([`Role: ${printable(role)}`, 'KV Read:', ...lines(read), 'KV Write:', ...lines(write)].join('\n'))
 }
 
 async function list(cmd: Command): Promise<void> {
-  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  if (cmd.args.length > 0) throw new CommandFailed(ETCDCTL_EXIT.error, 'No arguments accepted')
   await using api = await AuthApi.open(cmd)
   const { roles } = (await api.request('GET', ['roles'])) as { readonly roles?: readonly RoleJson[] | null }
   for (const { role = '' } of roles ?? []) printLine(role)
@@ -119,16 +121,16 @@ async function changePermissions(cmd: Command, verb: 'grant' | 'revoke'): Promis
 }
 
 function requireCanonicalPath(path: string): string {
-  if (path === '') throw new CommandFailed(STATUS.error, 'No path specified; please use `--path`')
+  if (path === '') throw new CommandFailed(ETCDCTL_EXIT.error, 'No path specified; please use `--path`')
   const clean = cleanPath(path)
   const canonical = path.endsWith('/') && clean !== '/' ? `${clean}/` : clean
   if (canonical === path) return path
-  throw new CommandFailed(STATUS.error, `Not canonical path; please use \`--path=${canonical}\``)
+  throw new CommandFailed(ETCDCTL_EXIT.error, `Not canonical path; please use \`--path=${canonical}\``)
 }
 
 function permissionsOf({ read, write, readwrite }: RoleFlags, paths: readonly string[]): object {
   if ([read, write, readwrite].filter((given) => given === true).length !== 1) {
-    throw new CommandFailed(STATUS.error, 'Please specify exactly one of --read, --write or --readwrite')
+    throw new CommandFailed(ETCDCTL_EXIT.error, 'Please specify exactly one of --read, --write or --readwrite')
   }
   return { read: write === true ? null : paths, write: read === true ? null : paths }
 }
@@ -136,7 +138,7 @@ function permissionsOf({ read, write, readwrite }: RoleFlags, paths: readonly st
 function roleNameArg(cmd: Command): string {
   const [name] = cmd.args
   if (name === undefined || cmd.args.length !== 1) {
-    throw new CommandFailed(STATUS.error, 'Please provide a role name')
+    throw new CommandFailed(ETCDCTL_EXIT.error, 'Please provide a role name')
   }
   return name
 }

@@ -7,9 +7,9 @@ import { ApiError } from '../../../src/client/errors.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
 import { formatTable, write } from '../cli/output.ts'
-import { serviceUser } from '../config/group-name.ts'
+import { serviceUsername } from '../config/group-name.ts'
 import { pluralize, printLines, withClient } from '../config/shared.ts'
-import { examples } from '../etcdctl/command.ts'
+import { formatExamples } from '../etcdctl/command.ts'
 import { type RoleResponse, requestJson } from './access-api.ts'
 import { serviceAccess } from './access-file.ts'
 import { addIfMissing, addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
@@ -39,20 +39,20 @@ export function addServiceCommands(program: Command): void {
     .action((name: string, flags: TokenFlags) =>
       withClient(add, (client, options) => {
         const access = serviceAccess(name)
-        return addToken(client, options, serviceUser(name), flags, () => addIfMissing(client, access, 'at least'))
+        return addToken(client, options, serviceUsername(name), flags, () => addIfMissing(client, access, 'at least'))
       }),
     )
   const list = service
     .command('list')
     .description('list the services that have access')
     .option('--json', 'print one line of JSON for each service')
-    .addHelpText('after', examples('service list'))
+    .addHelpText('after', formatExamples('service list'))
     .action(({ json }: { json?: boolean }) => withClient(list, (client) => listServices(client, json)))
   const remove = service
     .command('remove')
     .description('remove the user, the role and the tokens of a service; its keys stay')
     .argument('<NAME>', 'as muster service list shows it')
-    .addHelpText('after', examples('service remove shop'))
+    .addHelpText('after', formatExamples('service remove shop'))
     .action((name: string) => withClient(remove, (client) => removeService(client, name)))
 }
 
@@ -65,7 +65,7 @@ async function fetchServices(client: ClusterClient): Promise<readonly ServiceAcc
     const [, user] = /^service:(.+)/.exec(role) ?? []
     if (user === undefined) return []
     const names = permissions.kv.write?.map((path) => path.replace('/services/', ''))
-    const name = names?.find((one) => serviceUser(one) === user) ?? user
+    const name = names?.find((one) => serviceUsername(one) === user) ?? user
     return { name, user, role, tokens: tokensByUser.get(user)?.length ?? 0 }
   })
 }

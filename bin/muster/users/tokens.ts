@@ -11,7 +11,7 @@ import type { AccessChangeJson, AccessJson, TokenJson } from '../../../src/api.t
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
-import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { formatConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { loadTlsFiles } from '../../../src/client/transport/credentials.ts'
 import { isTokenExpiring } from '../../../src/platform/expiry.ts'
 import { printable } from '../../../src/platform/printable.ts'
@@ -19,7 +19,7 @@ import { DraftFile, replaceFile } from '../../../src/platform/replace-file.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
-import { collect } from '../cli/go-values.ts'
+import { collectRepeated } from '../cli/go-values.ts'
 import { formatTable, write } from '../cli/output.ts'
 import { formatTime, printLines, withClient } from '../config/shared.ts'
 import { postAccess, requestJson } from './access-api.ts'
@@ -55,7 +55,7 @@ export function addTokenCommands(program: Command): void {
     .option(
       '--role <ROLE>',
       'create USER with this role; if USER exists, it must have exactly these roles; may be repeated',
-      collect,
+      collectRepeated,
     )
     .addHelpText('after', ADD_HELP)
     .action((user: string, flags: TokenFlags) =>
@@ -109,7 +109,7 @@ export async function addToken(
   addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
   // Check the output file first, because a token that cannot be saved is lost.
-  if (out !== undefined && existsSync(out)) readConnection(out)
+  if (out !== undefined && existsSync(out)) readConnectionFile(out)
   if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()
   await addUser?.()
   const { token, id, expiration } = await requestJson<TokenJson & { token: string }>(client, 'POST', 'tokens', {
@@ -118,7 +118,7 @@ export async function addToken(
     note,
   })
   if (out === undefined) printLines([token])
-  else await replaceFile(out, connectionText({ endpoints, ca: loadTlsFiles(tls).ca, token }))
+  else await replaceFile(out, formatConnectionFile({ endpoints, ca: loadTlsFiles(tls).ca, token }))
   const validity = expiration === undefined ? '' : `, valid until ${formatTime(expiration)},`
   printNotice(`the token ${id} of ${user}${validity} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
   if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).propagateRootToken(out)
@@ -139,7 +139,7 @@ export async function addIfMissing(client: ClusterClient, access: AccessJson, ma
       changes.find((change) => change.kind === kind && change.name === name)
     const users = access.users.filter(({ user }) => changeOf('user', user)?.action === 'added')
     const roles = access.roles.filter(({ role }) => changeOf('role', role)?.action === 'added')
-    const mismatch = mismatchOf(access, changeOf, match)
+    const mismatch = describeMismatch(access, changeOf, match)
     if (mismatch !== undefined) {
       const command = commandLine(['muster', 'token', 'add', ...access.users.map(({ user }) => user)])
       throw new RangeError(`${mismatch}, or run ${command} to use it as it is`)
@@ -155,7 +155,7 @@ export async function addIfMissing(client: ClusterClient, access: AccessJson, ma
   }
 }
 
-function mismatchOf(
+function describeMismatch(
   { users, roles }: AccessJson,
   changeOf: (kind: string, name: string) => AccessChangeJson | undefined,
   match: RoleMatch,

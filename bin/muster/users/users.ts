@@ -4,14 +4,14 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
-import { CREATE_ONLY, rightsOf, userExists } from '../../../src/auth/procedures.ts'
+import { CREATE_ONLY, fetchRolePermissions, userExists } from '../../../src/auth/procedures.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { collect } from '../cli/go-values.ts'
+import { collectRepeated } from '../cli/go-values.ts'
 import { printLine } from '../cli/output.ts'
 import { promptPassword } from '../cli/password.ts'
-import { addCommand, addCommandGroup, etcdctlAction, examples } from '../etcdctl/command.ts'
-import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
+import { addCommandGroup, addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
+import { CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
 import { AuthApi } from './auth-api.ts'
 
 interface UserFlags extends ConnectionFlags {
@@ -27,43 +27,48 @@ interface EtcdUserJson {
 
 export function addUserCommands(program: Command): void {
   const user = addCommandGroup(program, 'user', 'manage users, their passwords and their roles')
-  addCommand(user, 'add', 'add a user; prompts for the password', '<user>')
-    .addHelpText('after', examples('user add ann', 'user add ann:PASSWORD'))
+  addEtcdctlCommand(user, 'add', 'add a user; prompts for the password', '<user>')
+    .addHelpText('after', formatExamples('user add ann', 'user add ann:PASSWORD'))
     .action(etcdctlAction(add))
-  addCommand(user, 'get', 'show a user and its roles', '<user>')
-    .addHelpText('after', examples('user get ann'))
+  addEtcdctlCommand(user, 'get', 'show a user and its roles', '<user>')
+    .addHelpText('after', formatExamples('user get ann'))
     .action(etcdctlAction(get))
-  addCommand(user, 'list', 'list all users').addHelpText('after', examples('user list')).action(etcdctlAction(list))
-  addCommand(user, 'remove', 'remove a user and revoke its tokens', '<user>')
-    .addHelpText('after', examples('user remove ann'))
+  addEtcdctlCommand(user, 'list', 'list all users')
+    .addHelpText('after', formatExamples('user list'))
+    .action(etcdctlAction(list))
+  addEtcdctlCommand(user, 'remove', 'remove a user and revoke its tokens', '<user>')
+    .addHelpText('after', formatExamples('user remove ann'))
     .action(etcdctlAction(remove))
-  addCommand(user, 'grant', 'grant roles to a user', '<user>')
-    .option('--roles <ROLE>', 'a role; may be repeated', collect)
-    .addHelpText('after', examples('user grant ann --roles reader --roles writer'))
+  addEtcdctlCommand(user, 'grant', 'grant roles to a user', '<user>')
+    .option('--roles <ROLE>', 'a role; may be repeated', collectRepeated)
+    .addHelpText('after', formatExamples('user grant ann --roles reader --roles writer'))
     .action(etcdctlAction((cmd) => changeRoles(cmd, 'grant')))
-  addCommand(user, 'revoke', 'revoke roles from a user', '<user>')
-    .option('--roles <ROLE>', 'a role; may be repeated', collect)
-    .addHelpText('after', examples('user revoke ann --roles writer'))
+  addEtcdctlCommand(user, 'revoke', 'revoke roles from a user', '<user>')
+    .option('--roles <ROLE>', 'a role; may be repeated', collectRepeated)
+    .addHelpText('after', formatExamples('user revoke ann --roles writer'))
     .action(etcdctlAction((cmd) => changeRoles(cmd, 'revoke')))
-  addCommand(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
+  addEtcdctlCommand(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
     .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
     .addHelpText(
       'after',
-      examples('user passwd ann', '-u ann user passwd ann', 'user passwd root --data-dir /var/lib/musterd'),
+      formatExamples('user passwd ann', '-u ann user passwd ann', 'user passwd root --data-dir /var/lib/musterd'),
     )
     .action(etcdctlAction(changePassword))
 }
 
 async function add(cmd: Command): Promise<void> {
-  const given = usernameArg(cmd)
+  const userAndPassword = usernameArg(cmd)
   await using api = await AuthApi.open(cmd)
-  const colon = given.indexOf(':')
-  const user = colon < 0 ? given : given.slice(0, colon)
+  const colon = userAndPassword.indexOf(':')
+  const user = colon < 0 ? userAndPassword : userAndPassword.slice(0, colon)
   if (await userExists(api, user)) {
     const fixCommand = commandLine(['muster', 'user', 'passwd', user])
-    throw new CommandFailed(STATUS.error, `User ${user} already exists. To change its password, run: ${fixCommand}`)
+    throw new CommandFailed(
+      ETCDCTL_EXIT.error,
+      `User ${user} already exists. To change its password, run: ${fixCommand}`,
+    )
   }
-  const password = colon < 0 ? await promptPassword('New password: ', process.stdout) : given.slice(colon + 1)
+  const password = colon < 0 ? await promptPassword('New password: ', process.stdout) : userAndPassword.slice(colon + 1)
   await api.request('PUT', ['users', user], userBody(user, password), CREATE_ONLY)
   printLine(`User ${user} created`)
 }
@@ -74,13 +79,13 @@ async function get(cmd: Command): Promise<void> {
   const { user = '', roles } = (await api.request('GET', ['users', name])) as EtcdUserJson
   // etcdctl first decodes the roles as names, which leaves an empty name for each role object. Keep the resulting spaces, because scripts
   // that split the line at spaces rely on them.
-  const empty = (roles ?? []).filter((role) => typeof role !== 'string').map(() => '')
+  const emptyNames = (roles ?? []).filter((role) => typeof role !== 'string').map(() => '')
   const names = (roles ?? []).map((role) => (typeof role === 'string' ? role : role.role))
-  printLine(`User: ${user}`, `Roles: ${[...empty, ...names].join(' ')}`)
+  printLine(`User: ${user}`, `Roles: ${[...emptyNames, ...names].join(' ')}`)
 }
 
 async function list(cmd: Command): Promise<void> {
-  if (cmd.args.length > 0) throw new CommandFailed(STATUS.error, 'No arguments accepted')
+  if (cmd.args.length > 0) throw new CommandFailed(ETCDCTL_EXIT.error, 'No arguments accepted')
   await using api = await AuthApi.open(cmd)
   const { users } = (await api.request('GET', ['users'])) as { readonly users?: readonly EtcdUserJson[] | null }
   for (const { user = '' } of users ?? []) printLine(user)
@@ -95,13 +100,13 @@ async function remove(cmd: Command): Promise<void> {
 
 async function changeRoles(cmd: Command, verb: 'grant' | 'revoke'): Promise<void> {
   const { roles = [] } = cmd.opts<UserFlags>()
-  if (roles.length === 0) throw new CommandFailed(STATUS.error, 'No roles specified; please use `--roles`')
+  if (roles.length === 0) throw new CommandFailed(ETCDCTL_EXIT.error, 'No roles specified; please use `--roles`')
   const name = usernameArg(cmd)
   await using api = await AuthApi.open(cmd)
   // The server would grant a role that does not exist, and the user would get whichever role is given that name later.
   for (const role of verb === 'grant' && (await userExists(api, name)) ? roles : []) {
-    if ((await rightsOf(api, role)) === undefined)
-      throw new CommandFailed(STATUS.error, `Role ${role} does not exist: create it first with muster role add`)
+    if ((await fetchRolePermissions(api, role)) === undefined)
+      throw new CommandFailed(ETCDCTL_EXIT.error, `Role ${role} does not exist: create it first with muster role add`)
   }
   await api.changeUser(name, { user: name, roles: null, [verb]: roles })
   printLine(`User ${name} updated`)
@@ -133,7 +138,7 @@ function userBody(user: string, password: string): object {
 function usernameArg(cmd: Command): string {
   const [name] = cmd.args
   if (name === undefined || cmd.args.length !== 1) {
-    throw new CommandFailed(STATUS.error, 'Please provide a username')
+    throw new CommandFailed(ETCDCTL_EXIT.error, 'Please provide a username')
   }
   return name
 }

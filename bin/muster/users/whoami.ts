@@ -5,7 +5,7 @@ import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
 import { reportStale } from '../cli/stale.ts'
 import { formatTime, printLines, withClient } from '../config/shared.ts'
-import { examples } from '../etcdctl/command.ts'
+import { formatExamples } from '../etcdctl/command.ts'
 import { parseResponse, type RoleResponse } from './access-api.ts'
 
 interface CurrentUser {
@@ -20,7 +20,7 @@ export function addWhoami(program: Command): void {
     .command('whoami')
     .description('show your user, token and permissions')
     .option('--json', 'print one line of JSON')
-    .addHelpText('after', examples('whoami', 'whoami --connection shop.json'))
+    .addHelpText('after', formatExamples('whoami', 'whoami --connection shop.json'))
     .action(({ json }: { json?: boolean }) =>
       withClient(command, async (client) => {
         const response = await client.request('GET', '/muster/v1/user')
@@ -34,10 +34,10 @@ export function addWhoami(program: Command): void {
 function linesOf({ user, roles = [], token }: CurrentUser): readonly string[] {
   if (user === undefined) return ['Authentication is disabled, so everybody may do everything.']
   const formatList = (items: readonly string[]): string => [...new Set(items)].join(' ') || 'none'
-  const end = token?.expiration === undefined ? 'it is revoked' : formatTime(token.expiration)
+  const validUntil = token?.expiration === undefined ? 'it is revoked' : formatTime(token.expiration)
   return [
     `user   ${user}`,
-    ...(token === undefined ? [] : [`token  ${token.id}, valid until ${end}`]),
+    ...(token === undefined ? [] : [`token  ${token.id}, valid until ${validUntil}`]),
     `roles  ${formatList(roles.map(({ role }) => role))}`,
     `read   ${formatList(roles.flatMap(({ permissions }) => permissions.kv.read ?? []))}`,
     `write  ${formatList(roles.flatMap(({ permissions }) => permissions.kv.write ?? []))}`,

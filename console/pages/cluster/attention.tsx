@@ -1,7 +1,10 @@
-/** The list "Needs attention": the same items as in `muster status`, each with a link to its page. */
+/**
+ * The "Needs attention" list of problems with services, rollouts and tokens. It has the same items as `muster status`, each with a link to
+ * its page and the commands that address it.
+ */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { type Attention, findAttention } from '../../../src/attention/attention.ts'
+import { type AttentionReport, buildAttentionReport } from '../../../src/attention/attention.ts'
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
@@ -14,12 +17,12 @@ import { cluster, hrefOf, loginVersion } from '../../state.ts'
 const pauseMs = (tookMs: number): number => Math.max(5_000, 20 * tookMs)
 
 export function AttentionList({ areMembersHealthy }: { readonly areMembersHealthy: boolean }) {
-  const attention = useSignal<Attention | undefined>(undefined)
+  const attention = useSignal<AttentionReport | undefined>(undefined)
   const currentCluster = cluster.value
   useEffect(() => {
     const abortController = new AbortController()
     const poll = async (): Promise<void> => {
-      const found = await findAttention((target, signal) =>
+      const found = await buildAttentionReport((target, signal) =>
         fetchWithoutPrompt(currentCluster, target, AbortSignal.any([signal, abortController.signal])),
       )
       if (!abortController.signal.aborted) attention.value = found

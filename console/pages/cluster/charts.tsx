@@ -8,8 +8,8 @@ import uPlot from 'uplot'
 import type { ClusterMember, ClusterOverview, MemberMetricName } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatMs, formatNumber, formatPercent } from '../../format.ts'
 import { colourClass } from './colours.ts'
-import { nameOf } from './findings.ts'
-import type { MetricHistory } from './history.ts'
+import { memberNameOf } from './findings.ts'
+import type { MetricHistory } from './metric-history.ts'
 
 interface Chart {
   readonly name: MemberMetricName
@@ -51,31 +51,33 @@ interface ChartData extends ChartsProps {
 
 export function Charts({ report, history }: ChartsProps) {
   /** The index of the sample under the pointer. If null, the latest sample is shown. */
-  const hovered = useSignal<number | null>(null)
+  const hoveredIndex = useSignal<number | null>(null)
   if (history.latestMs === 0) {
     return <p class="quiet">Charts appear here in a few seconds.</p>
   }
   const times = history.times()
   const members = report.members.filter(({ id }) => history.hasSamples(id))
   const data = { report, history, members, times }
-  const at = hovered.value ?? times.length - 1
+  const sampleIndex = hoveredIndex.value ?? times.length - 1
   return (
     <section aria-labelledby="last-hour">
       <div class="cluster-head">
         <h2 id="last-hour">Last hour</h2>
-        <p class="quiet">{hovered.value === null ? 'Now' : `At ${formatDateTime((times[at] ?? 0) * 1000)}`}</p>
+        <p class="quiet">
+          {hoveredIndex.value === null ? 'Now' : `At ${formatDateTime((times[sampleIndex] ?? 0) * 1000)}`}
+        </p>
         <ul class="legend" aria-label="Colours">
           {members.map((member) => (
             <li key={member.id}>
               <span class={`swatch ${colourClass(member.id)}`} />
-              {nameOf(member)}
+              {memberNameOf(member)}
             </li>
           ))}
         </ul>
       </div>
       <div class="charts">
         {CHARTS.map((chart) => (
-          <SmallChart key={chart.name} {...data} chart={chart} hovered={hovered} at={at} />
+          <SmallChart key={chart.name} {...data} chart={chart} hoveredIndex={hoveredIndex} sampleIndex={sampleIndex} />
         ))}
       </div>
       <MetricsTable {...data} />
@@ -85,27 +87,27 @@ export function Charts({ report, history }: ChartsProps) {
 
 interface SmallChartProps extends ChartData {
   readonly chart: Chart
-  readonly hovered: Signal<number | null>
-  readonly at: number
+  readonly hoveredIndex: Signal<number | null>
+  readonly sampleIndex: number
 }
 
-function SmallChart({ chart, report, history, members, times, hovered, at }: SmallChartProps) {
-  const box = useRef<HTMLDivElement>(null)
+function SmallChart({ chart, report, history, members, times, hoveredIndex, sampleIndex }: SmallChartProps) {
+  const container = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | undefined>(undefined)
   const ids = members.map(({ id }) => id)
   const lines = members.map(({ id }) => history.seriesOf(id, chart.name, times))
   useEffect(() => {
-    const element = box.current
+    const element = container.current
     if (element === null) return
-    const instance = new uPlot(optionsOf(chart, ids, element, hovered), [times, ...lines], element)
+    const instance = new uPlot(optionsOf(chart, ids, element, hoveredIndex), [times, ...lines], element)
     plot.current = instance
-    const resized = new ResizeObserver(() => instance.setSize({ width: element.clientWidth, height: HEIGHT }))
-    resized.observe(element)
+    const resizeObserver = new ResizeObserver(() => instance.setSize({ width: element.clientWidth, height: HEIGHT }))
+    resizeObserver.observe(element)
     const scheme = matchMedia('(prefers-color-scheme: dark)')
     const redraw = (): void => instance.redraw(false)
     scheme.addEventListener('change', redraw)
     return () => {
-      resized.disconnect()
+      resizeObserver.disconnect()
       scheme.removeEventListener('change', redraw)
       instance.destroy()
     }
@@ -117,14 +119,14 @@ function SmallChart({ chart, report, history, members, times, hovered, at }: Sma
         <span>{chart.title}</span>
         <span class="values">
           {members.map((member, index) => (
-            <span key={member.id} class={colourClass(member.id)} title={nameOf(member)}>
-              <span class="unseen">{nameOf(member)} </span>
-              {chart.format(lines[index]?.[at])}
+            <span key={member.id} class={colourClass(member.id)} title={memberNameOf(member)}>
+              <span class="unseen">{memberNameOf(member)} </span>
+              {chart.format(lines[index]?.[sampleIndex])}
             </span>
           ))}
         </span>
       </figcaption>
-      <div ref={box} class="plot" aria-hidden="true" />
+      <div ref={container} class="plot" aria-hidden="true" />
     </figure>
   )
 }
@@ -133,7 +135,7 @@ function optionsOf(
   chart: Chart,
   ids: readonly string[],
   element: HTMLElement,
-  hovered: Signal<number | null>,
+  hoveredIndex: Signal<number | null>,
 ): uPlot.Options {
   // A canvas cannot use CSS custom properties, so each redraw reads the colours from styled elements.
   const colourOf = (selector: string, property: 'color' | 'borderTopColor'): string => {
@@ -151,7 +153,7 @@ function optionsOf(
     hooks: {
       setCursor: [
         ({ cursor }) => {
-          hovered.value = cursor.idx ?? null
+          hoveredIndex.value = cursor.idx ?? null
         },
       ],
     },
@@ -164,13 +166,13 @@ function optionsOf(
         ticks: { show: false },
         size: 22,
         space: 70,
-        values: (_, marks) => marks.map(hourAndMinute),
+        values: (_, ticks) => ticks.map(hourAndMinute),
       },
       {
         ...{ stroke: textColour, font: AXIS_FONT, grid, ticks: { show: false }, size: 58, space: 32 },
         // Counts get integer ticks only.
         ...(chart.format === formatInteger ? { incrs: INTEGER_TICK_STEPS } : {}),
-        values: (_, marks) => marks.map(chart.format),
+        values: (_, ticks) => ticks.map(chart.format),
       },
     ],
     series: [
@@ -199,7 +201,7 @@ function MetricsTable({ history, members, times }: ChartData) {
             <th>Now</th>
             {members.map((member) => (
               <th key={member.id} class="number">
-                {nameOf(member)}
+                {memberNameOf(member)}
               </th>
             ))}
           </tr>

@@ -1,13 +1,13 @@
 /**
- * Shows the busiest and the refused clients of the member that serves this page. The data requires the root or monitor role, so it is
- * fetched only when the section is opened.
+ * Shows the clients that send the most requests to the member that serves this page, and those whose requests it refused. The data requires
+ * the root or monitor role, so it is fetched only when the section is opened.
  */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { ClientsJson } from '../../../src/api.ts'
 import { fetchJson } from '../../api/http.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
-import { formatInteger, formatNumber, UNKNOWN } from '../../format.ts'
+import { formatInteger, formatNumber, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, loginVersion } from '../../state.ts'
 
@@ -68,7 +68,7 @@ function ClientTable() {
                 {client.address}
               </th>
               <td class="number" data-title="User">
-                {client.user ?? UNKNOWN}
+                {client.user ?? UNKNOWN_TEXT}
               </td>
               <td class="number" data-title="Requests/s">
                 {formatNumber(client.requests / seconds)}
@@ -77,7 +77,7 @@ function ClientTable() {
                 {formatInteger(client.refused)}
               </td>
               <td class="number" data-title="Limit">
-                {client.limit ?? UNKNOWN}
+                {client.limit ?? UNKNOWN_TEXT}
               </td>
             </tr>
           ))}

@@ -4,14 +4,14 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { type EtcdReport, getEtcdReport } from '../../api/cluster.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
-import { formatDateTime, formatInteger, formatMs, UNKNOWN } from '../../format.ts'
+import { formatDateTime, formatInteger, formatMs, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
 import { cluster, loginVersion } from '../../state.ts'
 
 export function EtcdView() {
   const report = useSignal<EtcdReport | undefined>(undefined)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const currentCluster = cluster.value
   const currentLoginVersion = loginVersion.value
   useEffect(() => {
@@ -19,9 +19,9 @@ export function EtcdView() {
     void pollWhileVisible(abortController.signal, async () => {
       try {
         report.value = await getEtcdReport(currentCluster, abortController.signal)
-        problem.value = ''
+        errorMessage.value = ''
       } catch (error) {
-        if (!abortController.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
+        if (!abortController.signal.aborted) errorMessage.value = error instanceof Error ? error.message : String(error)
       }
     })
     return () => abortController.abort()
@@ -35,15 +35,18 @@ export function EtcdView() {
           <p class="quiet">This server is etcd {current.version}. It reports fewer metrics than muster.</p>
         )}
       </div>
-      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
       {current !== undefined && current.self.leaderInfo.leader === '' && (
         <Notice kind="bad">There is no leader, so writes fail. Check that a majority of the members is running.</Notice>
       )}
-      {current !== undefined && current.self.leaderInfo.leader !== '' && problem.value === '' && !isStale.value && (
-        <Notice kind="good">
-          <strong>Healthy.</strong> This server has a leader and reaches a majority.
-        </Notice>
-      )}
+      {current !== undefined &&
+        current.self.leaderInfo.leader !== '' &&
+        errorMessage.value === '' &&
+        !isStale.value && (
+          <Notice kind="good">
+            <strong>Healthy.</strong> This server has a leader and reaches a majority.
+          </Notice>
+        )}
       {current !== undefined && <EtcdMemberTable report={current} />}
     </>
   )
@@ -83,7 +86,7 @@ function EtcdMemberTable({ report }: { readonly report: EtcdReport }) {
                   <RoleTag isLeader={id === leader} hasStarted={name !== ''} />
                 </td>
                 <td class="number" data-title="Started">
-                  {id === self.id ? formatDateTime(Date.parse(self.startTime)) : UNKNOWN}
+                  {id === self.id ? formatDateTime(Date.parse(self.startTime)) : UNKNOWN_TEXT}
                 </td>
                 {isLeader && (
                   <td class="number" data-title="Latency">

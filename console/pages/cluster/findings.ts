@@ -1,6 +1,9 @@
 /**
  * Finds health problems in a cluster's status, and describes each in a message that includes what to do. The kind `bad` is an error, and
  * `look` is a warning.
+ *
+ * In the API's response, `answers` is `now` for a reachable member and `silent` for an unreachable one, `heardMs` is the time of its last
+ * reply, and `asked` is the id of the member that handled the request.
  */
 import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatList } from '../../format.ts'
@@ -11,7 +14,7 @@ export interface HealthFinding {
 }
 
 /** The lag in log entries above which a warning is shown. A follower under load is always a few hundred entries behind. */
-const BEHIND_MAX = 5_000
+const LAG_ENTRIES_MAX = 5_000
 const DISK_FREE_WARNING = 0.15
 const DISK_FREE_CRITICAL = 0.05
 
@@ -26,7 +29,7 @@ export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1
 }
 
-export function nameOf({ name, id }: { readonly name: string; readonly id: string }): string {
+export function memberNameOf({ name, id }: { readonly name: string; readonly id: string }): string {
   return name === '' ? id : name
 }
 
@@ -48,14 +51,16 @@ export function findProblems(report: ClusterOverview): readonly HealthFinding[] 
 
 function* checkQuorum(report: ClusterOverview): Generator<HealthFinding> {
   const { voters, reachable, needed } = quorumOf(report)
-  const unreachable = report.members.filter(({ isLearner, answers }) => !isLearner && answers === 'silent').map(nameOf)
+  const unreachable = report.members
+    .filter(({ isLearner, answers }) => !isLearner && answers === 'silent')
+    .map(memberNameOf)
   const otherLeader = report.members.find(({ answers, role }) => answers === 'now' && role === 'leader')
   if (report.leader === null && reachable < needed) {
     const text = `The majority is lost, so writes fail: ${reachable} of ${voters} voting members can be reached, and ${needed} are needed. Start ${formatList(unreachable)}.`
     yield { kind: 'bad', text }
   } else if (report.leader === null && otherLeader !== undefined) {
     const localMember = report.members.find(({ id }) => id === report.asked)
-    const text = `${localMember === undefined ? 'This member' : nameOf(localMember)} cannot reach the leader, ${nameOf(otherLeader)}. Check the network between them.`
+    const text = `${localMember === undefined ? 'This member' : memberNameOf(localMember)} cannot reach the leader, ${memberNameOf(otherLeader)}. Check the network between them.`
     yield { kind: 'bad', text }
   } else if (report.leader === null) {
     yield {
@@ -78,17 +83,17 @@ function* checkReachable(member: ClusterMember): Generator<HealthFinding> {
   }
   const since = heardMs === null ? '' : ` Its last report is from ${formatDateTime(heardMs)}.`
   const reason = problem ? ` (${problem})` : ''
-  const text = `${nameOf(member)} is unreachable${reason}.${since} Restart it, or remove it if it is gone for good.`
+  const text = `${memberNameOf(member)} is unreachable${reason}.${since} Restart it, or remove it if it is gone for good.`
   yield { kind: 'bad', text }
 }
 
 function* checkStartup(member: ClusterMember): Generator<HealthFinding> {
   if (member.answers !== 'now' || !member.starting) return
-  yield { kind: 'look', text: `${nameOf(member)} runs, but does not serve yet: ${member.starting}.` }
+  yield { kind: 'look', text: `${memberNameOf(member)} runs, but does not serve yet: ${member.starting}.` }
 }
 
 function* checkAlarms(member: ClusterMember): Generator<HealthFinding> {
-  for (const { text } of member.alarms ?? []) yield { kind: 'bad', text: `${nameOf(member)}: ${text}` }
+  for (const { text } of member.alarms ?? []) yield { kind: 'bad', text: `${memberNameOf(member)}: ${text}` }
 }
 
 function* checkDisk(member: ClusterMember): Generator<HealthFinding> {
@@ -96,7 +101,7 @@ function* checkDisk(member: ClusterMember): Generator<HealthFinding> {
   if (answers !== 'now' || !diskBytes || typeof diskFreeBytes !== 'number') return
   const free = diskFreeBytes / diskBytes
   if (free >= DISK_FREE_WARNING) return
-  const text = `The disk of ${nameOf(member)} is nearly full: ${formatBytes(diskFreeBytes)} of ${formatBytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
+  const text = `The disk of ${memberNameOf(member)} is nearly full: ${formatBytes(diskFreeBytes)} of ${formatBytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
   yield { kind: free < DISK_FREE_CRITICAL ? 'bad' : 'look', text }
 }
 
@@ -106,10 +111,10 @@ function* checkLag(member: ClusterMember): Generator<HealthFinding> {
   if (isLearner) {
     yield {
       kind: 'look',
-      text: `${nameOf(member)} is catching up. It becomes a voting member automatically.`,
+      text: `${memberNameOf(member)} is catching up. It becomes a voting member automatically.`,
     }
-  } else if ((behind ?? 0) > BEHIND_MAX) {
-    const text = `${nameOf(member)} is about ${formatApproximate(behind)} entries behind the leader. If the lag grows, check its disk and network.`
+  } else if ((behind ?? 0) > LAG_ENTRIES_MAX) {
+    const text = `${memberNameOf(member)} is about ${formatApproximate(behind)} entries behind the leader. If the lag grows, check its disk and network.`
     yield { kind: 'look', text }
   }
 }
@@ -126,7 +131,7 @@ function* checkVersions({ members }: ClusterOverview): Generator<HealthFinding> 
   )
   if (byVersion.size < 2) return
   const descriptions = [...byVersion].map(
-    ([version, group]) => `${formatList(group.map(nameOf))} run${group.length === 1 ? 's' : ''} ${version}`,
+    ([version, group]) => `${formatList(group.map(memberNameOf))} run${group.length === 1 ? 's' : ''} ${version}`,
   )
   yield {
     kind: 'look',

@@ -1,15 +1,20 @@
-/** The table of members. On narrow screens each row becomes a card. */
+/**
+ * The table of members. On narrow screens each row becomes a card.
+ *
+ * In the API's response, `answers` is `now` for a reachable member and `silent` for an unreachable one. The field `now` holds a member's
+ * latest metrics, and `asked` is the id of the member that handled the request.
+ */
 import type { ComponentChildren } from 'preact'
 import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
-import { formatBytes, formatDuration, formatInteger, formatMs, formatNumber, UNKNOWN } from '../../format.ts'
-import type { MembershipChange } from './changes.tsx'
+import { formatBytes, formatDuration, formatInteger, formatMs, formatNumber, UNKNOWN_TEXT } from '../../format.ts'
 import { colourClass } from './colours.ts'
-import { nameOf } from './findings.ts'
+import { memberNameOf } from './findings.ts'
+import type { MemberAction } from './membership-dialogs.tsx'
 
 export interface MemberTableProps {
   readonly report: ClusterOverview
   /** Opens the dialog for a change. Undefined if the user may not change the members. */
-  readonly offer: ((change: MembershipChange) => void) | undefined
+  readonly onChange: ((change: MemberAction) => void) | undefined
 }
 
 interface Column {
@@ -34,15 +39,15 @@ const COLUMNS: readonly Column[] = [
   { title: 'Data', cell: ({ dataBytes }) => formatBytes(dataBytes) },
   { title: 'Disk free', cell: ({ diskFreeBytes }) => formatBytes(diskFreeBytes) },
   { title: 'Clients', cell: ({ now }) => formatInteger(now?.connections) },
-  { title: 'Version', cell: ({ version }) => version ?? UNKNOWN },
+  { title: 'Version', cell: ({ version }) => version ?? UNKNOWN_TEXT },
   {
     title: 'Uptime',
     cell: ({ startMs, answers }) =>
-      answers === 'now' && startMs ? formatDuration((Date.now() - startMs) / 1000) : UNKNOWN,
+      answers === 'now' && startMs ? formatDuration((Date.now() - startMs) / 1000) : UNKNOWN_TEXT,
   },
 ]
 
-export function MemberTable({ report, offer: onChange }: MemberTableProps) {
+export function MemberTable({ report, onChange }: MemberTableProps) {
   const { members } = report
   return (
     <section class="card members" aria-label="Members">
@@ -75,20 +80,20 @@ export function MemberTable({ report, offer: onChange }: MemberTableProps) {
               {COLUMNS.map(({ title, cell }) => (
                 <td key={title} class="number" data-title={title}>
                   {/* An unreachable member's last values are stale, and a new leader does not have its lag. */}
-                  {member.answers === 'silent' ? UNKNOWN : cell(member)}
+                  {member.answers === 'silent' ? UNKNOWN_TEXT : cell(member)}
                 </td>
               ))}
               {onChange !== undefined && (
                 <td class="changes">
                   {member.id === report.leader && members.length > 1 && (
-                    <button type="button" onClick={() => onChange({ kind: 'handOver', member })}>
+                    <button type="button" onClick={() => onChange({ kind: 'transferLeadership', member })}>
                       Hand over
                     </button>
                   )}
                   {members.length > 1 && (
                     <button
                       type="button"
-                      aria-label={`Remove ${nameOf(member)}`}
+                      aria-label={`Remove ${memberNameOf(member)}`}
                       onClick={() => onChange({ kind: 'remove', member })}
                     >
                       Remove
@@ -109,7 +114,7 @@ function MemberName({ member, report }: { readonly member: ClusterMember; readon
   return (
     <>
       <span class={`swatch ${colourClass(id)}`} />
-      <span class="name">{nameOf(member)}</span>
+      <span class="name">{memberNameOf(member)}</span>
       {id === report.asked && report.members.length > 1 && <span class="tag">this member</span>}
       <small>{(clientURLs.length > 0 ? clientURLs : peerURLs).join(', ')}</small>
       {name !== '' && (

@@ -12,23 +12,23 @@ import { pollWhileVisible } from '../../api/polling.ts'
 import { formatDateTime } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { hasRole, mayAdminister } from '../../permissions.ts'
+import { hasRoleOrRoot, mayAdminister } from '../../permissions.ts'
 import { cluster, loginVersion } from '../../state.ts'
 import { AttentionList } from './attention.tsx'
-import { type MembershipChange, MembershipDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
 import { Clients } from './clients.tsx'
 import { EtcdView } from './etcd.tsx'
-import { findProblems, nameOf, quorumOf } from './findings.ts'
-import { MetricHistory } from './history.ts'
+import { findProblems, memberNameOf, quorumOf } from './findings.ts'
 import { MemberTable } from './members.tsx'
+import { type MemberAction, MembershipDialog } from './membership-dialogs.tsx'
+import { MetricHistory } from './metric-history.ts'
 
 type ClusterPageData = { readonly report: ClusterOverview; readonly atMs: number } | 'etcd' | undefined
 
 export function ClusterPage() {
   const data = useSignal<ClusterPageData>(undefined)
-  const problem = useSignal('')
-  const change = useSignal<MembershipChange | undefined>(undefined)
+  const errorMessage = useSignal('')
+  const change = useSignal<MemberAction | undefined>(undefined)
   const history = useMemo(() => new MetricHistory(), [])
   const currentCluster = cluster.value
   const currentLoginVersion = loginVersion.value
@@ -38,7 +38,7 @@ export function ClusterPage() {
     void pollWhileVisible(abortController.signal, async () => {
       try {
         const report = await getCluster(currentCluster, sinceMs, abortController.signal)
-        problem.value = ''
+        errorMessage.value = ''
         if (report === undefined) {
           data.value = 'etcd'
           abortController.abort()
@@ -48,7 +48,7 @@ export function ClusterPage() {
         sinceMs = history.nextSinceMs(report)
         data.value = { report, atMs: Date.now() }
       } catch (error) {
-        if (!abortController.signal.aborted) problem.value = error instanceof Error ? error.message : String(error)
+        if (!abortController.signal.aborted) errorMessage.value = error instanceof Error ? error.message : String(error)
       }
     })
     return () => abortController.abort()
@@ -58,7 +58,7 @@ export function ClusterPage() {
   if (current === 'etcd') return <EtcdView />
   const openDialog = !mayAdminister.value
     ? undefined
-    : (requested: MembershipChange): void => {
+    : (requested: MemberAction): void => {
         change.value = requested
       }
   return (
@@ -72,15 +72,15 @@ export function ClusterPage() {
           </button>
         )}
       </div>
-      {problem.value !== '' && <ConnectionLostNotice problem={problem.value} data={current} />}
-      {current === undefined && problem.value === '' && <p class="quiet">Loading…</p>}
+      {errorMessage.value !== '' && <ConnectionLostNotice problem={errorMessage.value} data={current} />}
+      {current === undefined && errorMessage.value === '' && <p class="quiet">Loading…</p>}
       {current !== undefined && (
         <>
-          {problem.value === '' && <Findings report={current.report} />}
-          {problem.value === '' && <AttentionList areMembersHealthy={findProblems(current.report).length === 0} />}
-          <MemberTable report={current.report} offer={openDialog} />
+          {errorMessage.value === '' && <Findings report={current.report} />}
+          {errorMessage.value === '' && <AttentionList areMembersHealthy={findProblems(current.report).length === 0} />}
+          <MemberTable report={current.report} onChange={openDialog} />
           <Charts report={current.report} history={history} />
-          {hasRole(BUILT_IN_ROLES.monitor) && <Clients />}
+          {hasRoleOrRoot(BUILT_IN_ROLES.monitor) && <Clients />}
         </>
       )}
       {current !== undefined && change.value !== undefined && (
@@ -102,7 +102,7 @@ function Summary({ report }: { readonly report: ClusterOverview }) {
   const leaderText =
     leader === undefined
       ? 'No leader'
-      : `Leader: ${nameOf(leader)}${report.leaderSinceMs === null ? '' : `, since ${formatDateTime(report.leaderSinceMs)}`}`
+      : `Leader: ${memberNameOf(leader)}${report.leaderSinceMs === null ? '' : `, since ${formatDateTime(report.leaderSinceMs)}`}`
   const sizeText =
     voters === 1 ? 'One member: add two more to tolerate a failure' : `${voters} voting members, quorum is ${needed}`
   return (
@@ -134,24 +134,30 @@ function Findings({ report }: { readonly report: ClusterOverview }) {
   )
 }
 
-/** Shown when the server of this page is unreachable. It links to the consoles of the other members. */
-function ConnectionLostNotice({ problem, data }: { readonly problem: string; readonly data: ClusterPageData }) {
-  if (data === undefined || data === 'etcd') return <Notice kind="bad">{problem}</Notice>
+/** Shown when the server of this page (`report.asked`) is unreachable. It links to the consoles of the other reachable members. */
+function ConnectionLostNotice({
+  problem: errorMessage,
+  data,
+}: {
+  readonly problem: string
+  readonly data: ClusterPageData
+}) {
+  if (data === undefined || data === 'etcd') return <Notice kind="bad">{errorMessage}</Notice>
   const { report, atMs } = data
-  const others = report.members.flatMap((member) => {
+  const otherConsoles = report.members.flatMap((member) => {
     const url = member.clientURLs.find((one) => /^https?:/.test(one))
     return url === undefined || member.id === report.asked || member.answers === 'silent' ? [] : [{ member, url }]
   })
   return (
     <Notice kind="bad">
-      {problem} The data below is from {formatDateTime(atMs)}.
-      {cluster.value.name === '' && others.length > 0 && (
+      {errorMessage} The data below is from {formatDateTime(atMs)}.
+      {cluster.value.name === '' && otherConsoles.length > 0 && (
         <>
           {' Try the console of another member: '}
-          {others.map(({ member, url }, at) => (
+          {otherConsoles.map(({ member, url }, at) => (
             <Fragment key={member.id}>
               {at > 0 && ', '}
-              <a href={new URL('/muster/console/', url).href}>{nameOf(member)}</a>
+              <a href={new URL('/muster/console/', url).href}>{memberNameOf(member)}</a>
             </Fragment>
           ))}
           .

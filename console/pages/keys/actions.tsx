@@ -8,7 +8,7 @@ import { CreateDialog } from './create.tsx'
 import { ImportDialog } from './import-dialog.tsx'
 import { serializeExport } from './import-export.ts'
 import { MoveDialog } from './move-dialog.tsx'
-import { nameOf, parentOf } from './paths.ts'
+import { baseNameOf, parentOf } from './paths.ts'
 import { RemoveDialog } from './remove.tsx'
 import type { DialogRequest, KeysSession } from './session.ts'
 import { readSubtree } from './subtree.ts'
@@ -31,7 +31,11 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
   }
   const exportFile = async (): Promise<void> => {
     const { nodes } = await readSubtree(session.cluster, node.key)
-    download(`${nameOf(node.key).replaceAll('/', 'keys')}.json`, serializeExport(node.key, nodes), 'application/json')
+    download(
+      `${baseNameOf(node.key).replaceAll('/', 'keys')}.json`,
+      serializeExport(node.key, nodes),
+      'application/json',
+    )
   }
   const canCreate = mayWriteBelow(isDirectory ? node.key : parentOf(node.key))
   return (

@@ -13,7 +13,7 @@ import { mayWrite } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
 import { ValueDiff } from './diff.tsx'
 import { EVENTS_MAX, followHistory, type KeyHistory } from './key-history.ts'
-import { isBelow, namesOf } from './paths.ts'
+import { isBelow, segmentsOf } from './paths.ts'
 import { RevertDialog } from './revert-dialog.tsx'
 import type { KeysSession } from './session.ts'
 import { isRemoval } from './tree-model.ts'
@@ -31,9 +31,9 @@ const ACTION_LABELS: Readonly<Record<string, string>> = {
   expire: 'expired',
 }
 
-export function Changes({ session, path }: { readonly session: KeysSession; readonly path: string }) {
+export function ChangeHistory({ session, path }: { readonly session: KeysSession; readonly path: string }) {
   const history = useSignal<KeyHistory | undefined>(undefined)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const shownCount = useSignal(PAGE_SIZE)
   const revertIndex = useSignal<number | undefined>(undefined)
   useEffect(() => {
@@ -41,13 +41,13 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
     followHistory(session, path, abortController.signal, (latest) => {
       history.value = latest
     }).catch((error: unknown) => {
-      if (!abortController.signal.aborted) problem.value = describeError(error)
+      if (!abortController.signal.aborted) errorMessage.value = describeError(error)
     })
     return () => abortController.abort()
   }, [])
-  if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
+  if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
   if (history.value === undefined) return <p class="quiet">Loading the history…</p>
-  const { events, isTruncated, first } = history.value
+  const { events, isTruncated, replayStartIndex } = history.value
   const setRevertIndex = (index: number | undefined) => () => {
     revertIndex.value = index
   }
@@ -57,9 +57,11 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
   return (
     <section aria-label="Changes" class="changes">
       <p class="quiet">
-        {first !== undefined && `The history begins at index ${first.toLocaleString('en')}.`}
+        {replayStartIndex !== undefined && `The history begins at index ${replayStartIndex.toLocaleString('en')}.`}
         {events.length === 0 &&
-          (first === undefined ? 'The history has no changes for this path.' : ' It has no changes for this path.')}
+          (replayStartIndex === undefined
+            ? 'The history has no changes for this path.'
+            : ' It has no changes for this path.')}
         {isTruncated && ` Showing the newest ${EVENTS_MAX.toLocaleString('en')}.`}
       </p>
       <ol>
@@ -71,14 +73,11 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
           const { transaction } = event
           const isSameTransaction =
             transaction !== undefined && events[at - 1]?.transaction?.firstIndex === transaction.firstIndex
-          const canRevert = first === undefined && mayWrite(key)
+          const canRevert = replayStartIndex === undefined && mayWrite(key)
           return (
             <li key={event.node.modifiedIndex} class={isSameTransaction ? 'goes-on' : undefined}>
               {!isSameTransaction && (
-                <AuthorLine
-                  event={event}
-                  onTakeBack={canRevert ? setRevertIndex(event.node.modifiedIndex) : undefined}
-                />
+                <AuthorLine event={event} onRevert={canRevert ? setRevertIndex(event.node.modifiedIndex) : undefined} />
               )}
               <ChangeItem session={session} path={path} event={event} isNewest={isNewest} />
             </li>
@@ -103,13 +102,7 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
 }
 
 /** The author, time and note, shown once above the events of a transaction. */
-function AuthorLine({
-  event,
-  onTakeBack: onRevert,
-}: {
-  readonly event: KeyEvent
-  readonly onTakeBack: (() => void) | undefined
-}) {
+function AuthorLine({ event, onRevert }: { readonly event: KeyEvent; readonly onRevert: (() => void) | undefined }) {
   const { time, author, transaction } = event
   if (time === undefined) return null
   return (
@@ -145,7 +138,7 @@ function ChangeItem({ session, path, event, isNewest }: ChangeItemProps) {
       <div class="bar">
         <span class={`tag ${isDeleted ? 'bad' : ''}`}>{ACTION_LABELS[action] ?? action}</span>
         {node.key !== path && (
-          <a class="path" href={hrefOf('keys', namesOf(node.key))}>
+          <a class="path" href={hrefOf('keys', segmentsOf(node.key))}>
             {isBelow(path, node.key) ? node.key.slice(path === '/' ? 1 : path.length + 1) : node.key}
           </a>
         )}
@@ -171,7 +164,7 @@ function ChangeItem({ session, path, event, isNewest }: ChangeItemProps) {
 async function restoreAsDraft(session: KeysSession, key: string, text: string): Promise<void> {
   await session.select(key)
   const selected = session.selected.value
-  session.view.value = 'value'
+  session.activeTab.value = 'value'
   session.setDraft(key, { text, baseIndex: selected.kind === 'found' ? selected.node.modifiedIndex : undefined })
-  location.hash = hrefOf('keys', namesOf(key))
+  location.hash = hrefOf('keys', segmentsOf(key))
 }

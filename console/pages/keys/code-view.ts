@@ -76,10 +76,10 @@ function viewOf(view: EditorView, language: Compartment, destroy: () => void): C
 
 /** Only LF separates lines, so that other line endings in a value are preserved when it is saved. */
 const LINE_SEPARATOR = EditorState.lineSeparator.of('\n')
-const lines = EditorState.create({ extensions: LINE_SEPARATOR })
+const emptyState = EditorState.create({ extensions: LINE_SEPARATOR })
 
 function splitLines(text: string) {
-  return lines.toText(text)
+  return emptyState.toText(text)
 }
 
 function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension {

@@ -12,10 +12,10 @@ export interface CodeEditorProps {
   readonly onReady?: ((view: CodeView) => void) | undefined
   readonly onChange?: (() => void) | undefined
   /** If given, the stored value to compare the text with. */
-  readonly before?: string | undefined
+  readonly compareWith?: string | undefined
 }
 
-export function CodeEditor({ text, format, label, onReady, onChange, before }: CodeEditorProps) {
+export function CodeEditor({ text, format, label, onReady, onChange, compareWith }: CodeEditorProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<CodeView | undefined>(undefined)
   // Keep the latest props in refs, because the view outlives this render.
@@ -36,7 +36,8 @@ export function CodeEditor({ text, format, label, onReady, onChange, before }: C
         isEditable,
         onChange: () => latestOnChange.current?.(),
       }
-      view.current = before === undefined ? showCode(element, options) : showComparison(element, before, options)
+      view.current =
+        compareWith === undefined ? showCode(element, options) : showComparison(element, compareWith, options)
       onReady?.(view.current)
     }, console.error)
     return () => {
@@ -44,8 +45,8 @@ export function CodeEditor({ text, format, label, onReady, onChange, before }: C
       view.current?.destroy()
       view.current = undefined
     }
-  }, [label, before])
+  }, [label, compareWith])
   useEffect(() => view.current?.setText(text), [text])
   useEffect(() => view.current?.setFormat(format), [format])
-  return <div class={before === undefined ? 'code' : 'code compared'} ref={host} />
+  return <div class={compareWith === undefined ? 'code' : 'code compared'} ref={host} />
 }

@@ -8,7 +8,7 @@ import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 import { hrefOf } from '../../state.ts'
-import { childOf, namesOf, pathOf, validatePath } from './paths.ts'
+import { childOf, pathOf, segmentsOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { TtlFields, ttlOf } from './ttl.tsx'
 
@@ -20,7 +20,7 @@ export interface CreateProps {
 }
 
 export function CreateDialog({ session, directory, onClose }: CreateProps) {
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const isDirectory = useSignal(false)
   const path = useRef<HTMLInputElement>(null)
   // Put the cursor after the directory, where the name is typed.
@@ -28,18 +28,18 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
-    const key = pathOf(namesOf(String(fields.get('path'))))
-    problem.value = validatePath(key) ?? ''
-    if (problem.value !== '') return
+    const key = pathOf(segmentsOf(String(fields.get('path'))))
+    errorMessage.value = validatePath(key) ?? ''
+    if (errorMessage.value !== '') return
     const content = isDirectory.value
       ? { dir: 'true' }
       : { value: String(fields.get('value')).replaceAll('\r\n', '\n') }
     try {
       await putKey(session.cluster, key, { ...content, ...ttlOf(fields), prevExist: 'false' })
-      location.hash = hrefOf('keys', namesOf(key))
+      location.hash = hrefOf('keys', segmentsOf(key))
       onClose()
     } catch (error) {
-      problem.value = describeWriteFailure(error)
+      errorMessage.value = describeWriteFailure(error)
     }
   }
   return (
@@ -80,7 +80,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
           </label>
         )}
         <TtlFields />
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons {...SAVE_SHORTCUT_PROPS}>Create</DialogButtons>
       </form>
     </Dialog>

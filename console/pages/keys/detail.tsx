@@ -6,9 +6,9 @@ import { Notice } from '../../parts/notice.tsx'
 import { mayWrite, readablePaths } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
 import { ActionDialog, Actions } from './actions.tsx'
-import { Changes } from './changes.tsx'
+import { ChangeHistory } from './changes.tsx'
 import { DirectoryTable } from './directory.tsx'
-import { namesOf, pathOf } from './paths.ts'
+import { pathOf, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
 import { Countdown, type FetchedNode } from './ttl.tsx'
@@ -42,17 +42,17 @@ export function KeyDetail({ session }: { readonly session: KeysSession }) {
         <MissingKeyNotice key={path} session={session} path={path} />
       )}
       {selected.kind !== 'loading' && selected.kind !== 'refused' && <ViewTabs session={session} />}
-      {fetched !== undefined && isDirectory && session.view.value === 'value' && (
+      {fetched !== undefined && isDirectory && session.activeTab.value === 'value' && (
         <>
           <NodeMetadata session={session} fetched={fetched} />
           <DirectoryTable key={`directory ${path}`} session={session} />
         </>
       )}
-      {session.view.value === 'changes' && <Changes key={`changes ${path}`} session={session} path={path} />}
-      {session.view.value === 'value' && draft !== undefined && selected.kind !== 'loading' && (
+      {session.activeTab.value === 'changes' && <ChangeHistory key={`changes ${path}`} session={session} path={path} />}
+      {session.activeTab.value === 'value' && draft !== undefined && selected.kind !== 'loading' && (
         <ValueEditor key={`draft ${path}`} session={session} path={path} draft={draft} fetched={fetched} />
       )}
-      {session.view.value === 'value' && draft === undefined && fetched !== undefined && !isDirectory && (
+      {session.activeTab.value === 'value' && draft === undefined && fetched !== undefined && !isDirectory && (
         <ValueViewer key={`value ${path}`} session={session} node={fetched.node} />
       )}
       <ActionDialog session={session} />
@@ -61,7 +61,7 @@ export function KeyDetail({ session }: { readonly session: KeysSession }) {
 }
 
 function Breadcrumbs({ path }: { readonly path: string }) {
-  const names = namesOf(path)
+  const names = segmentsOf(path)
   return (
     <nav class="crumbs" aria-label="Path">
       <a href={hrefOf('keys')} aria-label="All keys">
@@ -133,9 +133,9 @@ function ViewTabs({ session }: { readonly session: KeysSession }) {
           key={view}
           type="button"
           class="plain"
-          aria-pressed={session.view.value === view}
+          aria-pressed={session.activeTab.value === view}
           onClick={() => {
-            session.view.value = view
+            session.activeTab.value = view
           }}
         >
           {title}

@@ -14,9 +14,9 @@ const SEGMENTS_MAX = 60
 /** Values that differ in more words or lines than this are shown in full instead of as a diff. */
 const EDITS_MAX = 1000
 
-type DiffSegment = readonly ['same' | 'removed' | 'added' | 'left-out', string]
+type DiffSegment = readonly ['same' | 'removed' | 'added' | 'elided', string]
 
-const ARROW: DiffSegment = ['left-out', ' → ']
+const ARROW: DiffSegment = ['elided', ' → ']
 
 export function ValueDiff({ before, after }: { readonly before: string; readonly after: string }) {
   const segments = useSignal<readonly DiffSegment[]>([])
@@ -47,7 +47,7 @@ export function ValueDiff({ before, after }: { readonly before: string; readonly
         if (kind === 'removed') return <del key={key}>{text}</del>
         if (kind === 'added') return <ins key={key}>{text}</ins>
         return (
-          <span key={key} class={kind === 'left-out' ? 'quiet' : undefined}>
+          <span key={key} class={kind === 'elided' ? 'quiet' : undefined}>
             {text}
           </span>
         )
@@ -77,7 +77,7 @@ async function computeSegments(before: string, after: string): Promise<readonly 
     if (value.length <= head + tail + 1) return [['same', value]]
     return [
       ['same', value.slice(0, head)],
-      ['left-out', ' … '],
+      ['elided', ' … '],
       ['same', value.slice(value.length - tail)],
     ]
   })

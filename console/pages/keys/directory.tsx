@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import { formatInteger } from '../../format.ts'
 import { hrefOf } from '../../state.ts'
-import { namesOf } from './paths.ts'
+import { segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import type { TreeRow } from './tree-model.ts'
 
@@ -59,7 +59,7 @@ function ChildRow({ entry: { key, name, isDirectory, hasTtl, preview } }: { read
     <tr>
       <th scope="row">
         <div class="clipped">
-          <a href={hrefOf('keys', namesOf(key))}>
+          <a href={hrefOf('keys', segmentsOf(key))}>
             <bdi>{name}</bdi>
             {isDirectory && '/'}
           </a>{' '}

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals'
 import { describeError, describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { type ImportItem, type ImportResult, importItems, PartialImportError, parseImport } from './import-export.ts'
+import { type ImportItem, importItems, type KeyImportResult, PartialImportError, parseImport } from './import-export.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
 
@@ -16,30 +16,31 @@ export interface ImportProps {
 
 export function ImportDialog({ session, directory, onClose }: ImportProps) {
   const items = useSignal<readonly ImportItem[]>([])
-  const problem = useSignal('')
-  const outcome = useSignal<ImportResult | undefined>(undefined)
+  const errorMessage = useSignal('')
+  const outcome = useSignal<KeyImportResult | undefined>(undefined)
   const isBusy = useSignal(false)
   const choose = async (file: File | undefined): Promise<void> => {
     items.value = []
-    problem.value = ''
+    errorMessage.value = ''
     if (file === undefined) return
     try {
       items.value = parseImport(directory, await file.text())
-      if (items.value.length === 0) problem.value = 'There is no key in this file. Choose another.'
+      if (items.value.length === 0) errorMessage.value = 'There is no key in this file. Choose another.'
     } catch (error) {
-      problem.value = error instanceof SyntaxError ? `This file is not JSON: ${error.message}` : describeError(error)
+      errorMessage.value =
+        error instanceof SyntaxError ? `This file is not JSON: ${error.message}` : describeError(error)
     }
   }
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    const replaces = new FormData(event.currentTarget as HTMLFormElement).has('replaces')
+    const shouldOverwrite = new FormData(event.currentTarget as HTMLFormElement).has('replaces')
     isBusy.value = true
-    problem.value = ''
+    errorMessage.value = ''
     try {
-      outcome.value = await importItems(session.cluster, items.value, replaces)
+      outcome.value = await importItems(session.cluster, items.value, shouldOverwrite)
     } catch (error) {
       const isPartial = error instanceof PartialImportError
-      problem.value = `${describeWriteFailure(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
+      errorMessage.value = `${describeWriteFailure(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
     } finally {
       isBusy.value = false
     }
@@ -61,7 +62,7 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
           <input type="checkbox" name="replaces" />
           Replace values that differ
         </label>
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons disabled={items.value.length === 0 || isBusy.value}>
           {items.value.length === 0 ? 'Import' : `Import ${plural(items.value.length, 'key', 'keys')}`}
         </DialogButtons>
@@ -70,7 +71,12 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
   )
 }
 
-function ImportResultDialog({ written, unchanged, skipped, onClose }: ImportResult & { readonly onClose: () => void }) {
+function ImportResultDialog({
+  written,
+  unchanged,
+  skipped,
+  onClose,
+}: KeyImportResult & { readonly onClose: () => void }) {
   return (
     <Dialog title="Imported" onClose={onClose}>
       <p>

@@ -5,12 +5,12 @@
  * directory is a path with a trailing slash and the value `null`.
  */
 import { isRecord } from '../../../src/platform/schema.ts'
-import { type TxnChange, transact } from '../../api/changes.ts'
+import { type ApiTxnChange, transact } from '../../api/changes.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import { type KeyNode, putKey } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
-import { isBelow, namesOf, pathOf, validatePath } from './paths.ts'
+import { isBelow, pathOf, segmentsOf, validatePath } from './paths.ts'
 import { findKey, writeValue } from './write.ts'
 
 /** A key or an empty directory from an import file. */
@@ -21,7 +21,7 @@ export interface ImportItem {
   readonly ttl: number | undefined
 }
 
-export interface ImportResult {
+export interface KeyImportResult {
   readonly written: number
   /** The number of keys that already had the same value. */
   readonly unchanged: number
@@ -45,9 +45,9 @@ export function parseImport(directory: string, text: string): readonly ImportIte
   const content: unknown = JSON.parse(text)
   if (!isRecord(content)) throw new Error('The file must hold one JSON object: names of keys, and their values.')
   return Object.entries(content).map(([name, value]) => {
-    const key = pathOf([...namesOf(directory), ...namesOf(name)])
-    const problem = isBelow(directory, key) ? validatePath(key) : 'The name is empty.'
-    if (problem !== undefined) throw new Error(`“${name}” in the file cannot be a key. ${problem}`)
+    const key = pathOf([...segmentsOf(directory), ...segmentsOf(name)])
+    const pathError = isBelow(directory, key) ? validatePath(key) : 'The name is empty.'
+    if (pathError !== undefined) throw new Error(`“${name}” in the file cannot be a key. ${pathError}`)
     if (value === null && name.endsWith('/')) return { key, value: undefined, ttl: undefined }
     if (typeof value === 'string') return { key, value, ttl: undefined }
     const { value: inner, ttl } = isRecord(value) ? value : {}
@@ -56,22 +56,22 @@ export function parseImport(directory: string, text: string): readonly ImportIte
   })
 }
 
-/** @param replaces Whether to overwrite keys that have a different value. Each write is conditional on the version just read. */
+/** @param shouldOverwrite Whether to overwrite keys that have a different value. Each write is conditional on the version just read. */
 export async function importItems(
   cluster: ClusterTarget,
   items: readonly ImportItem[],
-  replaces: boolean,
-): Promise<ImportResult> {
-  return (await importInTransaction(cluster, items, replaces)) ?? importInSteps(cluster, items, replaces)
+  shouldOverwrite: boolean,
+): Promise<KeyImportResult> {
+  return (await importInTransaction(cluster, items, shouldOverwrite)) ?? importKeyByKey(cluster, items, shouldOverwrite)
 }
 
 /** Returns undefined, with nothing written, if a transaction is not possible. */
 async function importInTransaction(
   cluster: ClusterTarget,
   items: readonly ImportItem[],
-  replaces: boolean,
-): Promise<ImportResult | undefined> {
-  const changes: TxnChange[] = []
+  shouldOverwrite: boolean,
+): Promise<KeyImportResult | undefined> {
+  const changes: ApiTxnChange[] = []
   const skipped: string[] = []
   await inParallel(items, async ({ key, value, ttl }) => {
     const current = await findKey(cluster, key)
@@ -83,7 +83,8 @@ async function importInTransaction(
     } as const
     if (current === undefined) changes.push({ ...content, prevExist: false })
     else if (value === undefined || current.value === value) return
-    else if (replaces && current.value !== undefined) changes.push({ ...content, prevIndex: current.modifiedIndex })
+    else if (shouldOverwrite && current.value !== undefined)
+      changes.push({ ...content, prevIndex: current.modifiedIndex })
     else skipped.push(key)
   })
   const outcome = { written: changes.length, unchanged: items.length - changes.length - skipped.length, skipped }
@@ -95,11 +96,11 @@ async function importInTransaction(
 /** Thrown when a key-by-key import fails after some keys were written. `cause` is the original error. */
 export class PartialImportError extends Error {}
 
-async function importInSteps(
+async function importKeyByKey(
   cluster: ClusterTarget,
   items: readonly ImportItem[],
-  replaces: boolean,
-): Promise<ImportResult> {
+  shouldOverwrite: boolean,
+): Promise<KeyImportResult> {
   let written = 0
   let unchanged = 0
   const skipped: string[] = []
@@ -116,7 +117,7 @@ async function importInSteps(
     }
     const current = await findKey(cluster, key)
     if (current?.value === value) unchanged += 1
-    else if (replaces && current?.value !== undefined) {
+    else if (shouldOverwrite && current?.value !== undefined) {
       if (await writeValue(cluster, key, current.modifiedIndex, { value, ...ttlField })) written += 1
       else skipped.push(key)
     } else skipped.push(key)

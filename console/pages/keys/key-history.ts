@@ -16,8 +16,10 @@ export interface KeyHistory {
   readonly events: readonly KeyEvent[]
   /** Whether older events exist that are not included. */
   readonly isTruncated: boolean
-  /** The index at which the server's history begins. Undefined on a muster server, which also supports reverts. */
-  readonly first: number | undefined
+  /**
+   * The index from which a v2 watch replayed the history. Undefined on a muster server, which has a history endpoint and supports reverts.
+   */
+  readonly replayStartIndex: number | undefined
 }
 
 /** Calls `onUpdate` once the history is loaded, and again at each change until the signal aborts. Rejects if the history cannot be read. */
@@ -29,7 +31,7 @@ export async function followHistory(
 ): Promise<void> {
   const byIndex = new Map<number, KeyEvent>()
   let isTruncated = false
-  let first: number | undefined
+  let replayStartIndex: number | undefined
   let isLoaded = false
   const trimToNewest = (): KeyEvent[] => {
     const events = [...byIndex.values()].sort((a, b) => b.node.modifiedIndex - a.node.modifiedIndex)
@@ -48,7 +50,7 @@ export async function followHistory(
     requestAnimationFrame(() => {
       isScheduled = false
       const events = trimToNewest()
-      if (!signal.aborted) onUpdate({ events, isTruncated, first })
+      if (!signal.aborted) onUpdate({ events, isTruncated, replayStartIndex })
     })
   }
   const readPage = async (limit: number): Promise<boolean> => {
@@ -57,7 +59,7 @@ export async function followHistory(
     return page.more
   }
   let isFetchingNote = false
-  const unlisten = session.listen((event) => {
+  const unsubscribe = session.subscribe((event) => {
     const { key, modifiedIndex } = event.node
     if (key !== path && !isBelow(path, key) && !(isRemoval(event) && isBelow(key, path))) return
     if (!byIndex.has(modifiedIndex)) add(event)
@@ -72,7 +74,7 @@ export async function followHistory(
         isFetchingNote = false
       })
   })
-  signal.addEventListener('abort', unlisten)
+  signal.addEventListener('abort', unsubscribe)
   try {
     isTruncated = await readPage(EVENTS_MAX)
   } catch (error) {
@@ -80,7 +82,7 @@ export async function followHistory(
     const selected = session.selected.value
     const node = selected.kind === 'found' ? selected.node : undefined
     const watched = node?.dir === true && path !== '/' ? `${path}/` : path
-    first = await replayHistory(
+    replayStartIndex = await replayHistory(
       session.cluster,
       watched,
       signal,

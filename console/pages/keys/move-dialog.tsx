@@ -6,7 +6,7 @@ import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 import { type MoveResult, move } from './move.ts'
-import { isBelow, namesOf, pathOf, validatePath } from './paths.ts'
+import { isBelow, pathOf, segmentsOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
 
@@ -17,26 +17,26 @@ export interface MoveProps {
 }
 
 export function MoveDialog({ session, node, onClose }: MoveProps) {
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const progress = useSignal<number | undefined>(undefined)
   const partialResult = useSignal<MoveResult | undefined>(undefined)
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    const to = pathOf(namesOf(String(new FormData(event.currentTarget as HTMLFormElement).get('to'))))
-    problem.value = to === node.key ? 'That is the current path. Type another one.' : (validatePath(to) ?? '')
-    if (isBelow(node.key, to)) problem.value = 'A directory cannot be moved into itself. Type another path.'
-    if (problem.value !== '') return
+    const to = pathOf(segmentsOf(String(new FormData(event.currentTarget as HTMLFormElement).get('to'))))
+    errorMessage.value = to === node.key ? 'That is the current path. Type another one.' : (validatePath(to) ?? '')
+    if (isBelow(node.key, to)) errorMessage.value = 'A directory cannot be moved into itself. Type another path.'
+    if (errorMessage.value !== '') return
     progress.value = 0
     try {
       const outcome = await move(session.cluster, node, to, (fraction) => {
         progress.value = fraction
       })
-      location.hash = hrefOf('keys', namesOf(to))
+      location.hash = hrefOf('keys', segmentsOf(to))
       if (outcome.leftBehind.length === 0) onClose()
       else partialResult.value = outcome
     } catch (error) {
       const isPartial = (progress.value ?? 0) > 0
-      problem.value = describeWriteFailure(error, isPartial)
+      errorMessage.value = describeWriteFailure(error, isPartial)
     } finally {
       progress.value = undefined
     }
@@ -52,7 +52,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
         <ul class="kept">
           {outcome.leftBehind.slice(0, 20).map((path) => (
             <li key={path}>
-              <a href={hrefOf('keys', namesOf(path))} onClick={onClose}>
+              <a href={hrefOf('keys', segmentsOf(path))} onClick={onClose}>
                 {path}
               </a>
             </li>
@@ -77,7 +77,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
         <p class="quiet">
           The move is one transaction. On etcd, or for a large or busy directory, keys are copied and then deleted.
         </p>
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         {progress.value !== undefined && <progress value={progress.value} aria-label="Moved so far" />}
         <div class="buttons">
           <button type="button" onClick={onClose} disabled={progress.value !== undefined}>

@@ -4,17 +4,17 @@
  * Otherwise it uses an order that cannot lose data: copy everything, verify the copies, and then delete only the keys that have not changed
  * in the meantime.
  */
-import { type TxnChange, transact } from '../../api/changes.ts'
+import { type ApiTxnChange, transact } from '../../api/changes.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
-import { filesOf, readSubtree } from './subtree.ts'
+import { leavesOf, readSubtree } from './subtree.ts'
 import { deleteUnchanged } from './write.ts'
 
 /** The maximum number of nodes in a move without a transaction. Each node costs three requests. */
 export const MOVED_NODES_MAX = 20_000
-/** If the source changes between the read and the transaction this many times, it is moved in steps instead. */
+/** If the source changes between the read and the transaction this many times, it is moved key by key instead. */
 const ATTEMPTS_MAX = 3
 
 export interface MoveResult {
@@ -41,7 +41,7 @@ export async function move(
     if (typeof count === 'number') return { count, leftBehind: [] }
     if (count === undefined) break
   }
-  return moveInSteps(cluster, from, to, onProgress)
+  return moveKeyByKey(cluster, from, to, onProgress)
 }
 
 /**
@@ -50,9 +50,10 @@ export async function move(
  */
 async function moveInTransaction(cluster: ClusterTarget, from: string, to: string): Promise<number | undefined> {
   const { node, index } = await getKey(cluster, `${from}/`)
-  const { nodes, hasHidden } = node.dir === true ? await readSubtree(cluster, from) : { nodes: [], hasHidden: false }
+  const { nodes, includesHiddenKeys } =
+    node.dir === true ? await readSubtree(cluster, from) : { nodes: [], includesHiddenKeys: false }
   const all = [node, ...nodes]
-  const sets = all.map(({ key, dir, value, ttl }): TxnChange => {
+  const sets = all.map(({ key, dir, value, ttl }): ApiTxnChange => {
     const content = dir === true ? { dir } : { value: value ?? '' }
     return {
       action: 'set',
@@ -63,7 +64,7 @@ async function moveInTransaction(cluster: ClusterTarget, from: string, to: strin
     }
   })
   // Delete recursively only if hidden keys were listed. Otherwise keys that this user cannot see would be lost.
-  const deletes: readonly TxnChange[] = hasHidden
+  const deletes: readonly ApiTxnChange[] = includesHiddenKeys
     ? [{ action: 'delete', key: from, recursive: true }]
     : all.toReversed().map(({ key, dir }) => ({ action: 'delete', key, dir: dir === true }))
   const condition =
@@ -71,7 +72,7 @@ async function moveInTransaction(cluster: ClusterTarget, from: string, to: strin
   return (await transact(cluster, [condition], [...sets, ...deletes], `move ${from} to ${to}`)) ? all.length : undefined
 }
 
-async function moveInSteps(
+async function moveKeyByKey(
   cluster: ClusterTarget,
   from: KeyNode,
   to: string,
@@ -86,27 +87,27 @@ async function moveInSteps(
   // The node passed in may be stale, so read the current value.
   const top = from.dir === true ? from : (await getKey(cluster, from.key)).node
   const all = [top, ...nodes]
-  const files = filesOf(all)
+  const leafNodes = leavesOf(all)
   const directories = all.filter(({ dir }) => dir === true)
-  let steps = 0
-  const step = (): void => {
-    steps += 1
-    onProgress(steps / (directories.length + 2 * files.length))
+  let completedSteps = 0
+  const reportStep = (): void => {
+    completedSteps += 1
+    onProgress(completedSteps / (directories.length + 2 * leafNodes.length))
   }
   for (const directory of directories) {
     await putKey(cluster, newKey(directory.key), { dir: 'true', prevExist: 'false', ...ttlOf(directory) })
-    step()
+    reportStep()
   }
-  await inParallel(files, async (file) => {
-    await putKey(cluster, newKey(file.key), { value: file.value ?? '', prevExist: 'false', ...ttlOf(file) })
-    step()
+  await inParallel(leafNodes, async (leaf) => {
+    await putKey(cluster, newKey(leaf.key), { value: leaf.value ?? '', prevExist: 'false', ...ttlOf(leaf) })
+    reportStep()
   })
   const leftBehind: string[] = []
-  await inParallel(files, async (file) => {
+  await inParallel(leafNodes, async (leaf) => {
     // The delete is conditional on the key's index, so a key that has changed is kept.
-    const hasCopy = await isCopied(cluster, newKey(file.key), file.value ?? '')
-    if (!hasCopy || !(await deleteUnchanged(cluster, file))) leftBehind.push(file.key)
-    step()
+    const hasCopy = await isCopied(cluster, newKey(leaf.key), leaf.value ?? '')
+    if (!hasCopy || !(await deleteUnchanged(cluster, leaf))) leftBehind.push(leaf.key)
+    reportStep()
   })
   for (const { key } of directories.toReversed()) {
     // A directory is kept if it contains keys that were added meanwhile or are hidden from this user.

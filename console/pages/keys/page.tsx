@@ -9,11 +9,11 @@ import { BUILT_IN_ROLES } from '../../../src/api.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
 import { useWatchStatus } from '../../parts/stale.tsx'
-import { hasRole, mayWriteBelow, readablePaths } from '../../permissions.ts'
+import { hasRoleOrRoot, mayWriteBelow, readablePaths } from '../../permissions.ts'
 import { shouldFocusSearch } from '../../shortcuts.ts'
 import { cluster, hrefOf, loginVersion, routeSegments, user } from '../../state.ts'
 import { KeyDetail } from './detail.tsx'
-import { namesOf, parentOf, pathOf } from './paths.ts'
+import { parentOf, pathOf, segmentsOf } from './paths.ts'
 import { Search } from './search.tsx'
 import { KeysSession } from './session.ts'
 import { Tree } from './tree.tsx'
@@ -46,7 +46,7 @@ function KeyBrowser() {
   return (
     <>
       <h1 class="offscreen">Keys</h1>
-      {session.problem.value !== '' && <Notice kind="bad">{session.problem.value}</Notice>}
+      {session.errorMessage.value !== '' && <Notice kind="bad">{session.errorMessage.value}</Notice>}
       <div class="keys">
         <section class="side" aria-label="All keys">
           <search>
@@ -54,7 +54,7 @@ function KeyBrowser() {
               class="bar"
               onSubmit={(event) => {
                 event.preventDefault()
-                if (query.value.startsWith('/')) location.hash = hrefOf('keys', namesOf(query.value))
+                if (query.value.startsWith('/')) location.hash = hrefOf('keys', segmentsOf(query.value))
                 else searchRoot.value = query.value === '' ? undefined : directory
               }}
             >
@@ -76,17 +76,17 @@ function KeyBrowser() {
           <ReadablePaths page="keys" paths={readablePaths.value} />
           {searchRoot.value !== undefined && !query.value.startsWith('/') ? (
             <Search session={session} directory={searchRoot.value} query={query.value} />
-          ) : session.isRefused.value ? (
+          ) : session.isAccessDenied.value ? (
             <NoAccessNotice />
           ) : (
             <Tree session={session} />
           )}
-          {hasRole(BUILT_IN_ROLES.backup) && (
+          {hasRoleOrRoot(BUILT_IN_ROLES.backup) && (
             <label class="check">
               <input
                 type="checkbox"
                 checked={session.showsHidden.value}
-                onChange={({ currentTarget }) => session.setHidden(currentTarget.checked)}
+                onChange={({ currentTarget }) => session.setShowsHidden(currentTarget.checked)}
               />
               Hidden keys
             </label>

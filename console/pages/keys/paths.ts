@@ -3,7 +3,7 @@
 /** The longest path that a member accepts (`keyBytesMax`). */
 const PATH_BYTES_MAX = 4096
 
-export function namesOf(path: string): readonly string[] {
+export function segmentsOf(path: string): readonly string[] {
   return path.split('/').filter((name) => name !== '')
 }
 
@@ -12,7 +12,7 @@ export function pathOf(names: readonly string[]): string {
 }
 
 /** The last segment of a path, or `/` for the root. */
-export function nameOf(path: string): string {
+export function baseNameOf(path: string): string {
   return path === '/' ? path : path.slice(path.lastIndexOf('/') + 1)
 }
 
@@ -36,7 +36,7 @@ export function isHidden(path: string): boolean {
 
 /** Returns a message for the user if the path is invalid, or undefined if it is valid. */
 export function validatePath(path: string): string | undefined {
-  const names = namesOf(path)
+  const names = segmentsOf(path)
   if (names.length === 0) return 'Type a name.'
   if (names.some((name) => name === '.' || name === '..')) return 'Names cannot be “.” or “..”. Choose others.'
   const bytes = new TextEncoder().encode(pathOf(names)).length

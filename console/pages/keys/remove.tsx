@@ -11,7 +11,7 @@ import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
-import { nameOf, namesOf, parentOf } from './paths.ts'
+import { baseNameOf, parentOf, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { changedKeys, describeCounts, readSubtree, type SubtreeListing } from './subtree.ts'
 import { deleteUnchanged, findKey } from './write.ts'
@@ -30,7 +30,7 @@ export function RemoveDialog(props: RemoveProps) {
 }
 
 function RemoveKey({ session, node, onClose }: RemoveProps) {
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   /** The version of the key that was last shown to the user. */
   const shownNode = useSignal(node)
   const submit = async (event: SubmitEvent): Promise<void> => {
@@ -43,18 +43,19 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
         return
       }
       shownNode.value = current
-      problem.value = 'Nothing was deleted: somebody changed this key first. Look at its new value, then decide again.'
+      errorMessage.value =
+        'Nothing was deleted: somebody changed this key first. Look at its new value, then decide again.'
     } catch (error) {
-      problem.value = describeWriteFailure(error)
+      errorMessage.value = describeWriteFailure(error)
     }
   }
   return (
     <Dialog title="Delete this key?" onClose={onClose}>
       <form onSubmit={submit}>
         <code class="path">{node.key}</code>
-        {problem.value !== '' && (
+        {errorMessage.value !== '' && (
           <>
-            <Notice kind="bad">{problem.value}</Notice>
+            <Notice kind="bad">{errorMessage.value}</Notice>
             <Masked path={shownNode.value.key} values={[shownNode.value.value]}>
               <pre class="difference">{shownNode.value.value?.slice(0, EXCERPT_CHARS)}</pre>
             </Masked>
@@ -68,8 +69,8 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
 
 function RemoveDirectory({ session, node, onClose }: RemoveProps) {
   const subtree = useSignal<SubtreeListing | undefined>(undefined)
-  const problem = useSignal('')
-  const typed = useSignal('')
+  const errorMessage = useSignal('')
+  const typedName = useSignal('')
   useEffect(() => {
     const abortController = new AbortController()
     readSubtree(session.cluster, node.key, abortController.signal).then(
@@ -77,14 +78,14 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
         subtree.value = read
       },
       (error: unknown) => {
-        if (!abortController.signal.aborted) problem.value = describeError(error)
+        if (!abortController.signal.aborted) errorMessage.value = describeError(error)
       },
     )
     return () => abortController.abort()
   }, [])
-  const name = nameOf(node.key)
+  const name = baseNameOf(node.key)
   // An input field cannot contain line breaks, but a name can.
-  const isConfirmed = typed.value === name.replace(/[\r\n]/g, '')
+  const isConfirmed = typedName.value === name.replace(/[\r\n]/g, '')
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const before = subtree.value
@@ -95,13 +96,13 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
       const changed = changedKeys(before.nodes, current.nodes)
       subtree.value = current
       if (changed.length > 0) {
-        problem.value = `Nothing was deleted: ${changed[0]} changed meanwhile. Look at the new count, then decide again.`
+        errorMessage.value = `Nothing was deleted: ${changed[0]} changed meanwhile. Look at the new count, then decide again.`
         return
       }
       await deleteKey(session.cluster, node.key, { recursive: 'true', dir: 'true' })
       goToParent(node.key, onClose)
     } catch (error) {
-      problem.value = describeWriteFailure(error)
+      errorMessage.value = describeWriteFailure(error)
     }
   }
   return (
@@ -112,7 +113,7 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
           {subtree.value === undefined
             ? 'Counting its keys…'
             : `${describeCounts(subtree.value.nodes)} will be deleted.`}
-          {subtree.value?.hasHidden === false && ' Its hidden keys are deleted too; only root can count them.'}
+          {subtree.value?.includesHiddenKeys === false && ' Its hidden keys are deleted too; only root can count them.'}
         </p>
         <label>
           To confirm, type its name:
@@ -122,11 +123,11 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
             autocomplete="off"
             spellcheck={false}
             onInput={({ currentTarget }) => {
-              typed.value = currentTarget.value
+              typedName.value = currentTarget.value
             }}
           />
         </label>
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons class="danger" disabled={!isConfirmed || subtree.value === undefined}>
           Delete
         </DialogButtons>
@@ -136,6 +137,6 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
 }
 
 function goToParent(path: string, onClose: () => void): void {
-  location.hash = hrefOf('keys', namesOf(parentOf(path)))
+  location.hash = hrefOf('keys', segmentsOf(parentOf(path)))
   onClose()
 }

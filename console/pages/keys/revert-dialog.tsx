@@ -1,9 +1,12 @@
-/** The dialog that previews a revert and applies it. */
+/**
+ * The dialog that previews a revert and applies it. The preview omits shape keys (hidden keys in which `muster apply` records a document's
+ * structure), unless nothing else changes.
+ */
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { isShapeKey } from '../../../src/document/shape.ts'
-import { type PlannedChange, planRevert, revert } from '../../api/changes.ts'
+import { planRevert, type RevertChange, revert } from '../../api/changes.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
@@ -21,13 +24,13 @@ export interface RevertProps {
 }
 
 export function RevertDialog({ cluster, index, onClose }: RevertProps) {
-  const plan = useSignal<readonly PlannedChange[] | undefined>(undefined)
-  const problem = useSignal('')
+  const plan = useSignal<readonly RevertChange[] | undefined>(undefined)
+  const errorMessage = useSignal('')
   const isBusy = useSignal(false)
   const fail = (error: unknown): void => {
     isBusy.value = false
     const isConflict = error instanceof HttpApiError && error.code === V2ErrorCode.compareFailed
-    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : describeWriteFailure(error)
+    errorMessage.value = isConflict ? `Nothing was written: ${error.causeText}.` : describeWriteFailure(error)
   }
   useEffect(() => {
     planRevert(cluster, index).then((changes) => {
@@ -57,7 +60,7 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
         ))}
       </ul>
       {changes.length > SHOWN_MAX && <p>And {(changes.length - SHOWN_MAX).toLocaleString('en')} more.</p>}
-      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
       <DialogButtons type="button" onClick={confirm} disabled={changes.length === 0 || isBusy.value}>
         Revert
       </DialogButtons>

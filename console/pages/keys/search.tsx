@@ -10,7 +10,7 @@ import { Notice } from '../../parts/notice.tsx'
 import { VirtualList } from '../../parts/virtual-list.tsx'
 import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
-import { namesOf } from './paths.ts'
+import { segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural, readSubtree } from './subtree.ts'
 
@@ -34,24 +34,24 @@ export interface SearchProps {
 
 export function Search({ session, directory, query }: SearchProps) {
   const nodes = useSignal<readonly KeyNode[] | undefined>(undefined)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   useEffect(() => {
     const abortController = new AbortController()
     nodes.value = undefined
-    problem.value = ''
+    errorMessage.value = ''
     readSubtree(session.cluster, directory, abortController.signal).then(
       (subtree) => {
         nodes.value = subtree.nodes
       },
       (error: unknown) => {
-        if (!abortController.signal.aborted) problem.value = describeError(error)
+        if (!abortController.signal.aborted) errorMessage.value = describeError(error)
       },
     )
     return () => abortController.abort()
   }, [directory])
   const all = nodes.value
   const matches = useMemo(() => (all === undefined ? [] : findMatches(all, query, directory)), [all, query])
-  if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
+  if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
   if (all === undefined) return <p class="quiet">Reading the keys below {directory}…</p>
   const start = directory === '/' ? 1 : directory.length + 1
   return (
@@ -64,15 +64,15 @@ export function Search({ session, directory, query }: SearchProps) {
       {matches.length > 0 && (
         <VirtualList
           count={matches.length}
-          height={46}
+          rowHeight={46}
           label="Found"
-          row={(row) => {
+          renderRow={(row) => {
             const match = matches[row]
             if (match === undefined) return null
             const { node, pathOffset, valueOffset } = match
             return (
               <li key={node.key} class="found">
-                <a href={hrefOf('keys', namesOf(node.key))}>
+                <a href={hrefOf('keys', segmentsOf(node.key))}>
                   <bdi>
                     <Highlighted text={node.key.slice(start)} at={pathOffset} length={query.length} />
                   </bdi>

@@ -2,13 +2,13 @@
  * The state of the Keys page: the expanded part of the tree and the selected key, kept up to date by one watch.
  *
  * The session orders listings and events so that no change is lost. It also chooses the top of the tree for users who may not read
- * everything. The tree's data structure is in tree-model.ts.
+ * everything. Hidden keys are those whose name begins with `_`. The tree's data structure is in tree-model.ts.
  */
 import { batch, type Signal, signal } from '@preact/signals'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { followKeys, getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
 import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
-import { isBelow, isHidden, nameOf, namesOf, pathOf } from './paths.ts'
+import { baseNameOf, isBelow, isHidden, pathOf, segmentsOf } from './paths.ts'
 import { readExport } from './subtree.ts'
 import { isRemoval, TreeModel, type TreeRow } from './tree-model.ts'
 
@@ -46,15 +46,15 @@ export class KeysSession {
   readonly rows = signal<readonly TreeRow[]>([])
   readonly selected = signal<SelectedKey>({ kind: 'loading', path: '/' })
   /** Directories that are being listed. */
-  readonly loading = signal<ReadonlySet<string>>(new Set())
+  readonly loadingPaths = signal<ReadonlySet<string>>(new Set())
   /** An error message about the tree as a whole, or an empty string. */
-  readonly problem = signal('')
+  readonly errorMessage = signal('')
   /** Whether the user may not list any directory on the path to the selected key. */
-  readonly isRefused = signal(false)
+  readonly isAccessDenied = signal(false)
   readonly isConnected = signal(true)
   readonly showsHidden = signal(false)
   /** The tab that is shown for the selected key. */
-  readonly view = signal<'value' | 'changes'>('value')
+  readonly activeTab = signal<'value' | 'changes'>('value')
   readonly dialog = signal<DialogRequest | undefined>(undefined)
   /** By path. */
   readonly drafts: Signal<ReadonlyMap<string, ValueDraft>>
@@ -69,7 +69,7 @@ export class KeysSession {
   #tree = new TreeModel('/')
   /** The listing of the selected directory. It is kept even when that directory is collapsed in the tree. */
   #selectedListing = new TreeModel('/')
-  #started: Promise<void> | undefined
+  #treeLoaded: Promise<void> | undefined
   #bufferedEvents: KeyEvent[] = []
   #isUpdateScheduled = false
 
@@ -84,7 +84,7 @@ export class KeysSession {
   }
 
   /** Calls `onEvent` for each event that the session receives. @returns A function that unsubscribes. */
-  listen(onEvent: (event: KeyEvent) => void): () => void {
+  subscribe(onEvent: (event: KeyEvent) => void): () => void {
     this.#listeners.add(onEvent)
     return () => this.#listeners.delete(onEvent)
   }
@@ -97,11 +97,11 @@ export class KeysSession {
     this.drafts.value = drafts
   }
 
-  isOpen(path: string): boolean {
-    return this.#tree.isOpen(path)
+  isExpanded(path: string): boolean {
+    return this.#tree.isExpanded(path)
   }
 
-  countOf(path: string): number | undefined {
+  childCountOf(path: string): number | undefined {
     return this.#tree.childrenOf(path)?.length
   }
 
@@ -116,18 +116,18 @@ export class KeysSession {
 
   /** Selects a key or a directory, and expands its ancestors. */
   async select(path: string): Promise<void> {
-    if (this.selected.value.path !== path) this.view.value = 'value'
+    if (this.selected.value.path !== path) this.activeTab.value = 'value'
     this.selected.value = { kind: 'loading', path }
     this.#selectedEventIndex = 0
     this.#selectedListing = new TreeModel(path)
-    if (this.#isOutside(path)) this.#started = undefined
-    this.#started ??= this.#start(path)
-    await this.#started
+    if (this.#isOutsideTree(path)) this.#treeLoaded = undefined
+    this.#treeLoaded ??= this.#loadTree(path)
+    await this.#treeLoaded
     if (this.selected.value.path !== path) return
     this.#followHiddenKey(path)
-    const names = namesOf(path)
-    const ancestors = names.map((_, at) => pathOf(names.slice(0, at))).filter((item) => !this.#isOutside(item))
-    for (const directory of ancestors) if (!this.isOpen(directory)) await this.#list(directory).catch(() => {})
+    const names = segmentsOf(path)
+    const ancestors = names.map((_, at) => pathOf(names.slice(0, at))).filter((item) => !this.#isOutsideTree(item))
+    for (const directory of ancestors) if (!this.isExpanded(directory)) await this.#list(directory).catch(() => {})
     await this.reload(path)
   }
 
@@ -149,83 +149,86 @@ export class KeysSession {
 
   /** Expands or collapses a directory in the tree without changing the selection. */
   async toggle(path: string): Promise<void> {
-    if (this.isOpen(path)) {
-      this.#tree.close(path)
+    if (this.isExpanded(path)) {
+      this.#tree.collapse(path)
       this.#scheduleRowsUpdate()
       return
     }
     try {
       await this.#list(path)
-      this.problem.value = ''
+      this.errorMessage.value = ''
     } catch (error) {
-      this.problem.value = `${path} could not be listed: ${describeError(error)}`
+      this.errorMessage.value = `${path} could not be listed: ${describeError(error)}`
     }
   }
 
-  async setHidden(shows: boolean): Promise<void> {
+  async setShowsHidden(shows: boolean): Promise<void> {
     this.showsHidden.value = shows
-    this.problem.value = ''
+    this.errorMessage.value = ''
     try {
-      for (const directory of new Set([...this.#tree.open, ...this.#selectedListing.open])) await this.#list(directory)
+      for (const directory of new Set([...this.#tree.expandedPaths, ...this.#selectedListing.expandedPaths]))
+        await this.#list(directory)
     } catch (error) {
       this.showsHidden.value = false
-      this.problem.value = isPermissionDenied(error)
+      this.errorMessage.value = isPermissionDenied(error)
         ? 'Only root may list hidden keys. Log in as root.'
         : describeError(error)
     }
   }
 
   /** Finds the top of the tree, which is the root or else the first directory on the path to the selected key that the user may list. */
-  async #start(path: string): Promise<void> {
+  async #loadTree(path: string): Promise<void> {
     this.#treeWatch.abort()
     this.#treeWatch = new AbortController()
-    this.isRefused.value = false
-    const names = namesOf(path)
+    this.isAccessDenied.value = false
+    const names = segmentsOf(path)
     for (let depth = 0; depth <= names.length; depth += 1) {
       const top = pathOf(names.slice(0, depth))
       this.#tree = new TreeModel(top)
       try {
         const index = await this.#listTop(top)
         this.#follow(top, index)
-        this.problem.value = ''
+        this.errorMessage.value = ''
         return
       } catch (error) {
         if (!isPermissionDenied(error)) {
-          this.problem.value = describeError(error)
+          this.errorMessage.value = describeError(error)
           // Let the next selection try again.
-          this.#started = undefined
+          this.#treeLoaded = undefined
           return
         }
       }
     }
     this.#tree = new TreeModel('/')
-    this.isRefused.value = true
-    this.#started = undefined
+    this.isAccessDenied.value = true
+    this.#treeLoaded = undefined
   }
 
   async #listTop(top: string): Promise<number> {
     const { node, index } = await readKey(this.cluster, top, this.#shutdown.signal)
     // A user who may read only a single key gets no tree.
     if (node.dir !== true) throw new HttpApiError(403, `${top} is no directory.`)
-    this.#tree.set(top, node.nodes ?? [], index)
+    this.#tree.setListing(top, node.nodes ?? [], index)
     this.#scheduleRowsUpdate()
     return index
   }
 
   #follow(top: string, index: number): void {
     followKeys(this.cluster, top === '/' ? top : `${top}/`, {
-      from: index + 1,
+      fromIndex: index + 1,
       signal: this.#treeWatch.signal,
       onEvent: (event) => this.#handleEvent(event),
       onGap: () => {
-        for (const directory of this.#tree.open) this.#list(directory).catch(() => this.#tree.close(directory))
+        for (const directory of this.#tree.expandedPaths)
+          this.#list(directory).catch(() => this.#tree.collapse(directory))
         this.reload().catch(() => {})
       },
       onConnection: (isConnected) => {
         this.isConnected.value = isConnected
       },
     }).catch(() => {
-      this.problem.value = 'This page may be out of date: your user may not watch these keys. Reload it to see changes.'
+      this.errorMessage.value =
+        'This page may be out of date: your user may not watch these keys. Reload it to see changes.'
     })
   }
 
@@ -239,7 +242,7 @@ export class KeysSession {
   }
 
   #handleEvent(event: KeyEvent): void {
-    if (this.loading.value.size > 0) {
+    if (this.loadingPaths.value.size > 0) {
       this.#bufferedEvents.push(event)
       if (this.#bufferedEvents.length > BUFFERED_EVENTS_MAX) this.#bufferedEvents.shift()
     }
@@ -269,40 +272,40 @@ export class KeysSession {
 
   /** Reads a key. If it is a directory, it is also expanded in the tree. */
   async #list(path: string): Promise<{ readonly node: KeyNode; readonly index: number }> {
-    this.loading.value = new Set([...this.loading.value, path])
+    this.loadingPaths.value = new Set([...this.loadingPaths.value, path])
     try {
       const { node, index } = await readKey(this.cluster, path, this.#shutdown.signal)
       if (node.dir !== true) return { node, index }
       const { nodes = [], ...directory } = node
-      const hidden = this.showsHidden.value ? await this.#hiddenIn(path) : []
-      if (!this.#isOutside(path)) {
-        this.#tree.set(path, [...nodes, ...hidden], index)
+      const hidden = this.showsHidden.value ? await this.#listHiddenKeys(path) : []
+      if (!this.#isOutsideTree(path)) {
+        this.#tree.setListing(path, [...nodes, ...hidden], index)
         for (const event of this.#bufferedEvents) this.#tree.apply(event)
       }
       if (path === this.selected.value.path) {
         this.#selectedListing = new TreeModel(path)
-        this.#selectedListing.set(path, [...nodes, ...hidden], index)
+        this.#selectedListing.setListing(path, [...nodes, ...hidden], index)
         for (const event of this.#bufferedEvents) this.#selectedListing.apply(event)
       }
       return { node: directory, index }
     } finally {
-      const stillLoading = new Set(this.loading.value)
+      const stillLoading = new Set(this.loadingPaths.value)
       stillLoading.delete(path)
       batch(() => {
-        this.loading.value = stillLoading
+        this.loadingPaths.value = stillLoading
         this.#scheduleRowsUpdate()
       })
       if (stillLoading.size === 0) this.#bufferedEvents = []
     }
   }
 
-  async #hiddenIn(path: string): Promise<readonly KeyNode[]> {
+  async #listHiddenKeys(path: string): Promise<readonly KeyNode[]> {
     const { nodes = [] } = await readExport(this.cluster, path, { signal: this.#shutdown.signal })
-    return nodes.filter(({ key }) => nameOf(key).startsWith('_'))
+    return nodes.filter(({ key }) => baseNameOf(key).startsWith('_'))
   }
 
   /** Whether a path is outside the subtree that the tree shows. */
-  #isOutside(path: string): boolean {
+  #isOutsideTree(path: string): boolean {
     const { top } = this.#tree
     return path !== top && !isBelow(top, path)
   }

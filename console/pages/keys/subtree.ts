@@ -1,6 +1,6 @@
 /**
  * Reads everything below a directory at once, for searching, counting, moving and exporting. It limits the size of the listing, and
- * includes hidden keys where possible.
+ * includes hidden keys (those whose name begins with `_`) where possible.
  */
 
 import { parentOf } from '../../../src/document/node.ts'
@@ -11,10 +11,10 @@ import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
 
 /**
- * The maximum number of directories that are checked for a shape key (the hidden metadata of `muster apply`). Further shape keys are not
- * found.
+ * The maximum number of directories that are checked for a shape key, the hidden key in which `muster apply` records a document's
+ * structure. Further shape keys are not found.
  */
-const SHAPES_MAX = 200
+const SHAPE_LOOKUPS_MAX = 200
 /** The maximum length of a listing in characters. A longer listing fails with an error. */
 const LISTING_LENGTH_MAX = 64 * 1024 * 1024
 
@@ -22,7 +22,7 @@ const LISTING_LENGTH_MAX = 64 * 1024 * 1024
 export interface SubtreeListing {
   readonly nodes: readonly KeyNode[]
   /** Whether the list includes all hidden keys. That requires the root or backup role, and a muster server. */
-  readonly hasHidden: boolean
+  readonly includesHiddenKeys: boolean
 }
 
 /** @throws HttpApiError if the request fails or the listing is too large. */
@@ -30,7 +30,7 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
   try {
     // Do not prompt a guest to log in. The keys that guests may read are enough.
     const login = loginOf(cluster) ?? ''
-    return { nodes: flatten(await readExport(cluster, path, { signal, login })), hasHidden: true }
+    return { nodes: flatten(await readExport(cluster, path, { signal, login })), includesHiddenKeys: true }
   } catch (error) {
     if (!(error instanceof HttpApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0)
       throw error
@@ -38,15 +38,21 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
   // Add a trailing slash, because most users have permissions only for the paths below a directory.
   const response = await fetchApi(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
   const nodes = flatten(await readNode(response, path))
-  const directories = [path, ...nodes.filter(({ dir }) => dir === true).map(({ key }) => key)].slice(0, SHAPES_MAX)
-  return { nodes: [...nodes, ...(await readDocumentKeys(cluster, directories, signal))], hasHidden: false }
+  const directories = [path, ...nodes.filter(({ dir }) => dir === true).map(({ key }) => key)].slice(
+    0,
+    SHAPE_LOOKUPS_MAX,
+  )
+  return {
+    nodes: [...nodes, ...(await readHiddenDocumentKeys(cluster, directories, signal))],
+    includesHiddenKeys: false,
+  }
 }
 
 /**
  * Reads the hidden keys that `muster apply` has written in these directories. They can be found without a special role, and a move must
  * include them.
  */
-async function readDocumentKeys(
+async function readHiddenDocumentKeys(
   cluster: ClusterTarget,
   directories: readonly string[],
   signal?: AbortSignal,
@@ -61,11 +67,11 @@ async function readDocumentKeys(
     }
   }
   await inParallel(directories.map(shapeKey), read)
-  const named = found.flatMap(({ key, value }) => {
+  const referencedPaths = found.flatMap(({ key, value }) => {
     const shape = decodeShape(value)
     return shape === undefined ? [] : [...hiddenPaths(shape, parentOf(key))]
   })
-  await inParallel([...new Set(named)], read)
+  await inParallel([...new Set(referencedPaths)], read)
   return found.sort((a, b) => (a.key < b.key ? -1 : 1))
 }
 /** Reads a directory recursively, including hidden keys. Requires the root or backup role. */
@@ -88,16 +94,16 @@ export function changedKeys(before: readonly KeyNode[], current: readonly KeyNod
   return [...changed, ...indexes.keys()]
 }
 
-export function filesOf(nodes: readonly KeyNode[]): readonly KeyNode[] {
+export function leavesOf(nodes: readonly KeyNode[]): readonly KeyNode[] {
   return nodes.filter(({ dir }) => dir !== true)
 }
 
 /** Formats counts such as `3 keys and 1 directory`, followed by the number of hidden nodes if there are any. */
 export function describeCounts(nodes: readonly KeyNode[]): string {
-  const files = filesOf(nodes)
+  const leaves = leavesOf(nodes)
   const hidden = nodes.filter(({ key }) => isHidden(key)).length
-  const directories = nodes.length - files.length
-  const text = `${plural(files.length, 'key', 'keys')}${directories === 0 ? '' : ` and ${plural(directories, 'directory', 'directories')}`}`
+  const directories = nodes.length - leaves.length
+  const text = `${plural(leaves.length, 'key', 'keys')}${directories === 0 ? '' : ` and ${plural(directories, 'directory', 'directories')}`}`
   return hidden === 0 ? text : `${text} (${hidden.toLocaleString('en')} hidden)`
 }
 

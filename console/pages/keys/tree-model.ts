@@ -5,7 +5,7 @@
 
 import type { KeyEvent, KeyNode } from '../../api/keys.ts'
 import { looksSecret, MASK } from '../../secrets.ts'
-import { childOf, isBelow, nameOf, namesOf, parentOf, pathOf } from './paths.ts'
+import { baseNameOf, childOf, isBelow, parentOf, pathOf, segmentsOf } from './paths.ts'
 
 /** A row of the tree. */
 export interface TreeRow {
@@ -19,7 +19,7 @@ export interface TreeRow {
   readonly preview: string
 }
 
-interface DirectoryListing {
+interface ExpandedDirectory {
   readonly entries: TreeRow[]
   /** The store index of the listing. Events up to this index are already included. */
   readonly index: number
@@ -38,19 +38,19 @@ export function isRemoval({ action }: KeyEvent): boolean {
 export class TreeModel {
   readonly top: string
   readonly #topDepth: number
-  readonly #listings = new Map<string, DirectoryListing>()
+  readonly #listings = new Map<string, ExpandedDirectory>()
 
   /** @param top The directory at the top of the tree. */
   constructor(top: string) {
     this.top = top
-    this.#topDepth = namesOf(top).length
+    this.#topDepth = segmentsOf(top).length
   }
 
-  get open(): readonly string[] {
+  get expandedPaths(): readonly string[] {
     return [...this.#listings.keys()]
   }
 
-  isOpen(path: string): boolean {
+  isExpanded(path: string): boolean {
     return this.#listings.has(path)
   }
 
@@ -66,21 +66,22 @@ export class TreeModel {
   }
 
   /** Expands a directory with the nodes of a listing. */
-  set(path: string, nodes: readonly KeyNode[], index: number): void {
-    const depth = namesOf(path).length - this.#topDepth + 1
+  setListing(path: string, nodes: readonly KeyNode[], index: number): void {
+    const depth = segmentsOf(path).length - this.#topDepth + 1
     const entries = nodes.map((node) => toTreeRow(node, depth))
     entries.sort((a, b) => (a.name < b.name ? -1 : 1))
     this.#listings.set(path, { entries, index })
   }
 
   /** Collapses a directory and all directories below it, and discards their listings. */
-  close(path: string): void {
-    for (const open of this.#listings.keys()) if (open === path || isBelow(path, open)) this.#listings.delete(open)
+  collapse(path: string): void {
+    for (const expandedPaths of this.#listings.keys())
+      if (expandedPaths === path || isBelow(path, expandedPaths)) this.#listings.delete(expandedPaths)
   }
 
   apply(event: KeyEvent): void {
     const { key, modifiedIndex } = event.node
-    const names = namesOf(key)
+    const names = segmentsOf(key)
     for (let at = this.#topDepth; at < names.length; at += 1) {
       const directory = pathOf(names.slice(0, at))
       const listing = this.#listings.get(directory)
@@ -93,7 +94,7 @@ export class TreeModel {
       const existing = listing.entries[position]?.name === name ? listing.entries[position] : undefined
       if (isLast && isRemoval(event)) {
         if (existing !== undefined) listing.entries.splice(position, 1)
-        this.close(key)
+        this.collapse(key)
       } else if (isLast || existing === undefined) {
         const node = isLast ? event.node : { key: childOf(directory, name), dir: true }
         const entry = toTreeRow(node, at - this.#topDepth + 1)
@@ -123,7 +124,7 @@ function toTreeRow(node: Pick<KeyNode, 'key' | 'dir' | 'expiration' | 'value'>, 
   const value = looksSecret(key, node.value) ? MASK : (node.value ?? '')
   // Copy the string, because a slice would keep the whole value in memory.
   const preview = value.length > PREVIEW_CHARS_MAX ? structuredClone(`${value.slice(0, PREVIEW_CHARS_MAX)}…`) : value
-  return { key, name: nameOf(key), depth, isDirectory: dir === true, hasTtl: expiration !== undefined, preview }
+  return { key, name: baseNameOf(key), depth, isDirectory: dir === true, hasTtl: expiration !== undefined, preview }
 }
 
 /** Finds the index at which a name is, or would be inserted, by binary search. */

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals'
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { VirtualList } from '../../parts/virtual-list.tsx'
 import { hrefOf } from '../../state.ts'
-import { isHidden, namesOf, parentOf } from './paths.ts'
+import { isHidden, parentOf, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import type { TreeRow } from './tree-model.ts'
 
@@ -18,52 +18,52 @@ export function Tree({ session }: { readonly session: KeysSession }) {
   const rows = session.rows.value
   const selectedPath = session.selected.value.path
   /** The row with the keyboard focus. It is stored as a path, because its index can change. */
-  const active = useSignal(selectedPath)
+  const activePath = useSignal(selectedPath)
   const id = useId()
-  const typed = useRef({ text: '', atMs: 0 })
+  const typeAheadState = useRef({ text: '', atMs: 0 })
   useLayoutEffect(() => {
-    active.value = selectedPath
+    activePath.value = selectedPath
   }, [selectedPath])
-  const found = rows.findIndex(({ key }) => key === active.value)
-  const at = Math.max(found, 0)
+  const foundIndex = rows.findIndex(({ key }) => key === activePath.value)
+  const activeIndex = Math.max(foundIndex, 0)
   // Scroll only when the active row changes, not when rows above it are added or removed.
-  const scrollTarget = useMemo(() => at, [active.value, found >= 0])
+  const scrollTarget = useMemo(() => activeIndex, [activePath.value, foundIndex >= 0])
   const goTo = (next: number): void => {
-    active.value = rows[Math.min(Math.max(next, 0), rows.length - 1)]?.key ?? active.value
+    activePath.value = rows[Math.min(Math.max(next, 0), rows.length - 1)]?.key ?? activePath.value
   }
   const open = (entry: TreeRow): void => {
     if (entry.key === selectedPath && entry.isDirectory) session.toggle(entry.key).catch(console.error)
-    else location.hash = hrefOf('keys', namesOf(entry.key))
+    else location.hash = hrefOf('keys', segmentsOf(entry.key))
   }
   const typeAhead = (letter: string): void => {
     const nowMs = performance.now()
-    const isNew = nowMs - typed.current.atMs > TYPE_AHEAD_MS
-    const text = (isNew ? letter : typed.current.text + letter).toLowerCase()
-    typed.current = { text, atMs: nowMs }
-    const from = isNew ? at + 1 : at
+    const isNew = nowMs - typeAheadState.current.atMs > TYPE_AHEAD_MS
+    const text = (isNew ? letter : typeAheadState.current.text + letter).toLowerCase()
+    typeAheadState.current = { text, atMs: nowMs }
+    const from = isNew ? activeIndex + 1 : activeIndex
     const matches = ({ name }: TreeRow): boolean => name.toLowerCase().startsWith(text)
     const next = rows.findIndex((entry, row) => row >= from && matches(entry))
     const target = next < 0 ? rows.findIndex(matches) : next
     if (target >= 0) goTo(target)
   }
   const handleKeyDown = (event: KeyboardEvent): void => {
-    const entry = rows[at]
+    const entry = rows[activeIndex]
     if (entry === undefined || event.ctrlKey || event.metaKey || event.altKey) return
-    const isOpen = session.isOpen(entry.key)
-    if (event.key.length > 1) typed.current.atMs = Number.NEGATIVE_INFINITY
-    if (event.key === 'ArrowDown') goTo(at + 1)
-    else if (event.key === 'ArrowUp') goTo(at - 1)
+    const isExpanded = session.isExpanded(entry.key)
+    if (event.key.length > 1) typeAheadState.current.atMs = Number.NEGATIVE_INFINITY
+    if (event.key === 'ArrowDown') goTo(activeIndex + 1)
+    else if (event.key === 'ArrowUp') goTo(activeIndex - 1)
     else if (event.key === 'Home') goTo(0)
     else if (event.key === 'End') goTo(rows.length - 1)
-    else if (event.key === 'PageDown') goTo(at + PAGE_ROWS)
-    else if (event.key === 'PageUp') goTo(at - PAGE_ROWS)
+    else if (event.key === 'PageDown') goTo(activeIndex + PAGE_ROWS)
+    else if (event.key === 'PageUp') goTo(activeIndex - PAGE_ROWS)
     else if (event.key === 'Enter' || event.key === ' ') open(entry)
     else if (event.key === 'ArrowRight') {
-      if (entry.isDirectory && !isOpen) session.toggle(entry.key).catch(console.error)
-      else if (isOpen) goTo(at + 1)
+      if (entry.isDirectory && !isExpanded) session.toggle(entry.key).catch(console.error)
+      else if (isExpanded) goTo(activeIndex + 1)
     } else if (event.key === 'ArrowLeft') {
-      if (isOpen && entry.depth > 0) session.toggle(entry.key).catch(console.error)
-      else if (entry.depth > 0) active.value = parentOf(entry.key)
+      if (isExpanded && entry.depth > 0) session.toggle(entry.key).catch(console.error)
+      else if (entry.depth > 0) activePath.value = parentOf(entry.key)
     } else if (event.key.length === 1) typeAhead(event.key)
     else return
     event.preventDefault()
@@ -71,30 +71,30 @@ export function Tree({ session }: { readonly session: KeysSession }) {
   return (
     <VirtualList
       count={rows.length}
-      height={ROW_HEIGHT}
+      rowHeight={ROW_HEIGHT}
       label="Keys"
       role="tree"
       scrollToRow={scrollTarget}
       onKeyDown={handleKeyDown}
-      activeId={`${id}${at}`}
-      row={(row) => {
+      activeId={`${id}${activeIndex}`}
+      renderRow={(row) => {
         const entry = rows[row]
         if (entry === undefined) return null
-        const isOpen = session.isOpen(entry.key)
-        const count = session.countOf(parentOf(entry.key))
+        const isExpanded = session.isExpanded(entry.key)
+        const count = session.childCountOf(parentOf(entry.key))
         return (
           <li
             key={entry.key}
             id={`${id}${row}`}
-            class={`node ${row === at ? 'active' : ''} ${isHidden(entry.key) ? 'quiet' : ''}`}
+            class={`node ${row === activeIndex ? 'active' : ''} ${isHidden(entry.key) ? 'quiet' : ''}`}
             role="treeitem"
             tabIndex={-1}
             aria-level={entry.depth + 1}
             aria-setsize={entry.depth === 0 ? 1 : count}
             aria-posinset={entry.depth === 0 ? 1 : session.siblingIndexOf(entry) + 1}
             aria-selected={entry.key === selectedPath}
-            aria-expanded={entry.isDirectory ? isOpen : undefined}
-            aria-busy={session.loading.value.has(entry.key)}
+            aria-expanded={entry.isDirectory ? isExpanded : undefined}
+            aria-busy={session.loadingPaths.value.has(entry.key)}
             // The indentation is capped, so that deeply nested names still fit.
             style={{ paddingLeft: `${6 + Math.min(entry.depth, 12) * 16}px` }}
           >
@@ -109,17 +109,17 @@ export function Tree({ session }: { readonly session: KeysSession }) {
                   session.toggle(entry.key).catch(console.error)
                 }}
               >
-                {isOpen ? '▾' : '▸'}
+                {isExpanded ? '▾' : '▸'}
               </button>
             ) : (
               <span class="twist" />
             )}
             <a
-              href={hrefOf('keys', namesOf(entry.key))}
+              href={hrefOf('keys', segmentsOf(entry.key))}
               tabIndex={-1}
               onClick={({ currentTarget }) => {
                 keepFocus(currentTarget)
-                active.value = entry.key
+                activePath.value = entry.key
               }}
             >
               <bdi>{entry.name}</bdi>

@@ -25,11 +25,11 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** @param onOverdue Called when the TTL has run out and the key is still shown. */
 export function Countdown({ fetched, onOverdue }: { readonly fetched: FetchedNode; readonly onOverdue: () => void }) {
-  const left = useSignal(secondsLeft(fetched) ?? 0)
+  const remainingSeconds = useSignal(secondsLeft(fetched) ?? 0)
   useEffect(() => {
-    left.value = secondsLeft(fetched) ?? 0
+    remainingSeconds.value = secondsLeft(fetched) ?? 0
     const tickTimer = setInterval(() => {
-      left.value = secondsLeft(fetched) ?? 0
+      remainingSeconds.value = secondsLeft(fetched) ?? 0
     }, 250)
     const overdueTimer = setTimeout(
       onOverdue,
@@ -40,7 +40,7 @@ export function Countdown({ fetched, onOverdue }: { readonly fetched: FetchedNod
       clearTimeout(overdueTimer)
     }
   }, [fetched.node, fetched.fetchedMs])
-  return <span class="countdown">{formatDuration(left.value)}</span>
+  return <span class="countdown">{formatDuration(remainingSeconds.value)}</span>
 }
 
 /** The form fields `life` (keep the TTL, no expiry, or a new TTL) and `seconds`. */
@@ -76,6 +76,6 @@ export function TtlFields({ fetched }: { readonly fetched?: FetchedNode | undefi
 /** Reads the `ttl` of a write from a form with `TtlFields`. It is omitted for no expiry, since a write without a TTL removes the old one. */
 export function ttlOf(fields: FormData, fetched?: FetchedNode): { readonly ttl?: string } {
   if (fields.get('life') === 'seconds') return { ttl: String(fields.get('seconds')) }
-  const left = fields.get('life') === 'keep' && fetched !== undefined ? secondsLeft(fetched) : undefined
-  return left === undefined ? {} : { ttl: `${Math.max(1, left)}` }
+  const remainingSeconds = fields.get('life') === 'keep' && fetched !== undefined ? secondsLeft(fetched) : undefined
+  return remainingSeconds === undefined ? {} : { ttl: `${Math.max(1, remainingSeconds)}` }
 }

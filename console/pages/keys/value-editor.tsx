@@ -12,7 +12,7 @@ import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 import { CodeEditor } from './code.tsx'
 import type { CodeView } from './code-view.ts'
 import { findSyntaxError, guessFormat, indentJson, type ValueFormat } from './formats.ts'
-import { nameOf } from './paths.ts'
+import { baseNameOf } from './paths.ts'
 import type { KeysSession, ValueDraft } from './session.ts'
 import { type FetchedNode, TtlFields, ttlOf } from './ttl.tsx'
 import { FormatSelect } from './value.tsx'
@@ -31,9 +31,9 @@ export interface ValueEditorProps {
 
 export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps) {
   const view = useRef<CodeView | undefined>(undefined)
-  const format = useSignal<ValueFormat>(guessFormat(nameOf(path), draft.text))
+  const format = useSignal<ValueFormat>(guessFormat(baseNameOf(path), draft.text))
   const syntaxError = useSignal('')
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   /** Whether the editor has loaded. Its code is loaded on demand. */
   const isReady = useSignal(false)
   const isSaving = useSignal(false)
@@ -44,7 +44,7 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
   /** The stored value that the user last saw. */
   const baseValue = useRef(fetched?.node.modifiedIndex === draft.baseIndex ? fetched?.node.value : undefined)
   /** The value of a save that may have been applied. */
-  const unconfirmed = useRef<string | null>(null)
+  const unconfirmedValue = useRef<string | null>(null)
   const currentText = (): string => view.current?.text() ?? draft.text
   const scheduleSyntaxCheck = (): void => {
     clearTimeout(checkTimer.current)
@@ -75,14 +75,14 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
     event.preventDefault()
     const form = { value: currentText(), ...ttlOf(new FormData(event.currentTarget as HTMLFormElement), fetched) }
     isSaving.value = true
-    problem.value = ''
+    errorMessage.value = ''
     try {
       while (!(await writeValue(session.cluster, path, baseIndex.current, form))) {
         const current = await findKey(session.cluster, path)
         if (current?.value === undefined || current.value !== baseValue.current) {
           showConflict(current)
           if (current === undefined) {
-            problem.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
+            errorMessage.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
           }
           return
         }
@@ -92,8 +92,8 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
       session.setDraft(path, undefined)
       await session.reload(path)
     } catch (error) {
-      if (mayBeApplied(error)) unconfirmed.current = form.value
-      problem.value = describeWriteFailure(error)
+      if (mayBeApplied(error)) unconfirmedValue.current = form.value
+      errorMessage.value = describeWriteFailure(error)
     } finally {
       isSaving.value = false
     }
@@ -102,13 +102,13 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
   const hasChanged =
     current?.modifiedIndex !== baseIndex.current && (current === undefined || current.value !== baseValue.current)
   const hasConflict = hasChanged && !isSaving.value
-  const isApplied = hasConflict && current?.value === unconfirmed.current
+  const isApplied = hasConflict && current?.value === unconfirmedValue.current
   return (
     <form class="value" aria-label="Edit value" onSubmit={save}>
       <div class="bar">
         <FormatSelect
           format={format.value}
-          onChoose={(next) => {
+          onSelect={(next) => {
             format.value = next
             scheduleSyntaxCheck()
           }}
@@ -149,7 +149,7 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
         text={draft.text}
         format={format.value}
         label="New value"
-        before={conflictingNode.value?.value}
+        compareWith={conflictingNode.value?.value}
         onReady={(ready) => {
           view.current = ready
           isReady.value = true
@@ -158,7 +158,7 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
         onChange={scheduleSyntaxCheck}
       />
       <TtlFields fetched={fetched} />
-      {problem.value !== '' && !isApplied && <Notice kind="bad">{problem.value}</Notice>}
+      {errorMessage.value !== '' && !isApplied && <Notice kind="bad">{errorMessage.value}</Notice>}
       <div class="buttons">
         <button type="button" onClick={() => session.setDraft(path, undefined)}>
           Cancel

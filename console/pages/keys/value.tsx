@@ -10,7 +10,7 @@ import { mayWrite } from '../../permissions.ts'
 import { CodeEditor } from './code.tsx'
 import { download } from './copy.ts'
 import { findSyntaxError, guessFormat, indentJson, isBinary, type ValueFormat } from './formats.ts'
-import { nameOf } from './paths.ts'
+import { baseNameOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 
 /** Values up to this length are shown in full and can be edited. */
@@ -29,7 +29,7 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
   const chosenFormat = useSignal<ValueFormat | undefined>(undefined)
   const isIndented = useSignal(false)
   const syntaxError = useSignal('')
-  const format = chosenFormat.value ?? guessFormat(nameOf(node.key), value)
+  const format = chosenFormat.value ?? guessFormat(baseNameOf(node.key), value)
   useEffect(() => {
     let isCurrent = true
     findSyntaxError(value, format).then((found) => {
@@ -46,7 +46,7 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
       <div class="bar">
         <FormatSelect
           format={format}
-          onChoose={(next) => {
+          onSelect={(next) => {
             chosenFormat.value = next
           }}
         />
@@ -63,7 +63,7 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
           </label>
         )}
         <span class="quiet size">{formatBytes(new Blob([value]).size)}</span>
-        <button type="button" onClick={() => download(nameOf(node.key), value, 'text/plain')}>
+        <button type="button" onClick={() => download(baseNameOf(node.key), value, 'text/plain')}>
           Download
         </button>
         {mayWrite(node.key) && (
@@ -103,16 +103,16 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
 
 export function FormatSelect({
   format,
-  onChoose,
+  onSelect,
 }: {
   readonly format: ValueFormat
-  readonly onChoose: (format: ValueFormat) => void
+  readonly onSelect: (format: ValueFormat) => void
 }) {
   return (
     <select
       aria-label="Format"
       value={format}
-      onChange={({ currentTarget }) => onChoose(currentTarget.value as ValueFormat)}
+      onChange={({ currentTarget }) => onSelect(currentTarget.value as ValueFormat)}
     >
       <option value="text">Text</option>
       <option value="json">JSON</option>

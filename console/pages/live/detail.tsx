@@ -12,11 +12,11 @@ const VALUE_CHARS_MAX = 50_000
 
 export interface EventDetailProps {
   readonly event: KeyEvent
-  readonly ms: number | undefined
+  readonly timeMs: number | undefined
   readonly onClose: () => void
 }
 
-export function EventDetail({ event, ms, onClose }: EventDetailProps) {
+export function EventDetail({ event, timeMs, onClose }: EventDetailProps) {
   const { action, node, prevNode } = event
   const kind = kindOf(event)
   const isRemoved = kind === 'deleted' || kind === 'expired'
@@ -29,7 +29,7 @@ export function EventDetail({ event, ms, onClose }: EventDetailProps) {
           {kind} <span class="quiet">({action})</span>
         </dd>
         <dt>Time</dt>
-        <dd>{ms === undefined ? 'before this page was opened' : formatDateTime(ms)}</dd>
+        <dd>{timeMs === undefined ? 'before this page was opened' : formatDateTime(timeMs)}</dd>
         {event.author !== undefined && (
           <>
             <dt>Author</dt>

@@ -2,7 +2,7 @@
  * Finds the range of indexes in the server's event history. Also has helpers that retry a request and that run work only while the tab is
  * visible.
  */
-import { pause as pauseQuietly } from '../../../src/platform/backoff.ts'
+import { pause as sleepUntilAborted } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { openEvents } from '../../api/keys.ts'
 
@@ -32,7 +32,7 @@ export async function fetchHistoryRange(
     return { oldest: 1, newest: Number(response.headers.get('X-Etcd-Index')) }
   } catch (error) {
     if (!(error instanceof HttpApiError) || error.code !== EVENT_INDEX_CLEARED) throw error
-    return { oldest: Number(/\[(\d+)\//.exec(error.subject)?.[1] ?? error.index + 1), newest: error.index }
+    return { oldest: Number(/\[(\d+)\//.exec(error.causeText)?.[1] ?? error.index + 1), newest: error.index }
   } finally {
     abortController.abort()
   }
@@ -58,7 +58,7 @@ export async function retryUntilReachable<T>(
       if (!(error instanceof HttpApiError) || (error.status > 0 && error.status < 500)) throw error
       onConnection(false)
     }
-    await pause(RETRY_MS, signal)
+    await sleepOrThrow(RETRY_MS, signal)
   }
 }
 
@@ -70,8 +70,8 @@ export function describeReadError(path: string, { status, message }: HttpApiErro
 }
 
 /** Waits for `ms`. Rejects with the signal's reason if it is aborted first. */
-export async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  await pauseQuietly(ms, signal)
+export async function sleepOrThrow(ms: number, signal: AbortSignal): Promise<void> {
+  await sleepUntilAborted(ms, signal)
   signal.throwIfAborted()
 }
 

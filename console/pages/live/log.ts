@@ -13,14 +13,14 @@ export interface EventEntry {
   readonly id: number
   readonly event: KeyEvent
   /** The time of the event in milliseconds since 1970. Undefined if it happened before the page was opened and its time is unknown. */
-  readonly ms: number | undefined
+  readonly timeMs: number | undefined
 }
 
 /** Marks a gap where events are missing. */
 export interface GapEntry {
   readonly id: number
   /** The number of store indexes in the gap, which is an upper bound on the missing events. */
-  readonly missed: number
+  readonly missedCount: number
 }
 
 export type LiveEntry = EventEntry | GapEntry
@@ -29,7 +29,7 @@ export class EventLog {
   /** Newest last. */
   #entries: LiveEntry[] = []
   #chars = 0
-  #dropped = 0
+  #droppedCount = 0
 
   /** Newest last. */
   get entries(): readonly LiveEntry[] {
@@ -37,8 +37,8 @@ export class EventLog {
   }
 
   /** The number of entries dropped to stay within the bounds. */
-  get dropped(): number {
-    return this.#dropped
+  get droppedCount(): number {
+    return this.#droppedCount
   }
 
   add(added: readonly LiveEntry[]): void {
@@ -52,13 +52,13 @@ export class EventLog {
       this.#chars -= charsOf(this.#entries[surplus] as LiveEntry)
     }
     this.#entries.splice(0, surplus)
-    this.#dropped += surplus
+    this.#droppedCount += surplus
   }
 
   clear(): void {
     this.#entries = []
     this.#chars = 0
-    this.#dropped = 0
+    this.#droppedCount = 0
   }
 }
 

@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
 import { useWatchStatus } from '../../parts/stale.tsx'
-import { VirtualList, wideRowHeight } from '../../parts/virtual-list.tsx'
+import { multiColumnRowHeight, VirtualList } from '../../parts/virtual-list.tsx'
 import { readablePaths } from '../../permissions.ts'
 import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
 import { EventDetail } from './detail.tsx'
@@ -15,7 +15,7 @@ import { EntryRow } from './row.tsx'
 import { LiveStream, type PauseReason } from './stream.ts'
 
 const PAUSE_MESSAGES: Readonly<Record<PauseReason, string>> = {
-  asked: 'Paused. Resume to catch up.',
+  manual: 'Paused. Resume to catch up.',
   reading: 'Paused while you scroll.',
   full: 'The list is full. Resume to load later events.',
 }
@@ -67,7 +67,7 @@ function EventList({ path }: { readonly path: string }) {
         <button
           type="button"
           class="main"
-          onClick={() => (pauseReason === undefined ? stream.pause('asked') : resume())}
+          onClick={() => (pauseReason === undefined ? stream.pause('manual') : resume())}
         >
           {pauseReason === undefined ? 'Pause' : 'Resume'}
         </button>
@@ -99,9 +99,9 @@ function EventList({ path }: { readonly path: string }) {
       {stream.errorMessage.value !== '' && (path !== '/' || readablePaths.value.length === 0) && (
         <Notice kind="bad">{stream.errorMessage.value}</Notice>
       )}
-      {stream.missed.value > 0 && (
+      {stream.missedCount.value > 0 && (
         <Notice kind="look">
-          Up to {stream.missed.value.toLocaleString('en')} events were missed: they are no longer in the server's
+          Up to {stream.missedCount.value.toLocaleString('en')} events were missed: they are no longer in the server's
           history. The list marks the gap.
         </Notice>
       )}
@@ -112,16 +112,16 @@ function EventList({ path }: { readonly path: string }) {
           ) : (
             <VirtualList
               count={entries.length}
-              height={wideRowHeight()}
+              rowHeight={multiColumnRowHeight()}
               label="Events"
-              row={(at) => {
+              renderRow={(at) => {
                 const entry = entries[at] as LiveEntry
                 return (
                   <EntryRow
                     key={entry.id}
                     entry={entry}
-                    isChosen={entry.id === selected.value?.id}
-                    onChoose={(one) => {
+                    isSelected={entry.id === selected.value?.id}
+                    onSelect={(one) => {
                       selected.value = one
                     }}
                   />
@@ -167,13 +167,14 @@ function DirectoryField({ path }: { readonly path: string }) {
 
 function StreamStats({ stream }: { readonly stream: LiveStream }) {
   stream.version.value
-  const { entries, dropped } = stream.log
-  const history = stream.history.value
+  const { entries, droppedCount } = stream.log
+  const history = stream.historyRange.value
   return (
     <p class="facts">
       <span>
         {entries.length.toLocaleString('en')} {entries.length === 1 ? 'event' : 'events'} loaded (limit{' '}
-        {ENTRIES_MAX.toLocaleString('en')}){dropped > 0 && `; ${dropped.toLocaleString('en')} older events dropped`}
+        {ENTRIES_MAX.toLocaleString('en')})
+        {droppedCount > 0 && `; ${droppedCount.toLocaleString('en')} older events dropped`}
       </span>
       {history !== undefined && <span>Server history begins at index {history.oldest.toLocaleString('en')}</span>}
       <span>TTL refreshes are not shown</span>
@@ -193,14 +194,14 @@ function filterEntries(
 }
 
 function toggleKind(kinds: ReadonlySet<LiveEventKind>, kind: LiveEventKind): ReadonlySet<LiveEventKind> {
-  const others = new Set(kinds)
-  if (!others.delete(kind)) others.add(kind)
-  return others
+  const toggled = new Set(kinds)
+  if (!toggled.delete(kind)) toggled.add(kind)
+  return toggled
 }
 
-function emptyText({ history, log, errorMessage }: LiveStream): string {
+function emptyText({ historyRange, log, errorMessage }: LiveStream): string {
   if (errorMessage.value !== '') return ''
-  if (history.value === undefined) return 'Loading…'
+  if (historyRange.value === undefined) return 'Loading…'
   return log.entries.length === 0
     ? 'No recent changes. New ones appear automatically, and "Start from oldest" shows earlier ones.'
     : 'No events match the filter.'

@@ -11,22 +11,22 @@ const COLOURS = { created: 'good', changed: '', renewed: 'faint', deleted: 'look
 
 export interface EntryRowProps {
   readonly entry: LiveEntry
-  readonly isChosen: boolean
-  readonly onChoose: (entry: EventEntry) => void
+  readonly isSelected: boolean
+  readonly onSelect: (entry: EventEntry) => void
 }
 
-export function EntryRow({ entry, isChosen, onChoose }: EntryRowProps) {
+export function EntryRow({ entry, isSelected, onSelect }: EntryRowProps) {
   if (!('event' in entry)) {
-    return <li class="row event-gap">Up to {entry.missed.toLocaleString('en')} events are missing here</li>
+    return <li class="row event-gap">Up to {entry.missedCount.toLocaleString('en')} events are missing here</li>
   }
-  const { event, ms } = entry
+  const { event, timeMs } = entry
   const kind = kindOf(event)
   const fullValue = event.node.value ?? event.prevNode?.value ?? ''
   const value = looksSecret(event.node.key, fullValue) ? MASK : fullValue.slice(0, PREVIEW_CHARS)
   return (
     <li>
-      <button type="button" class="event" aria-pressed={isChosen} onClick={() => onChoose(entry)}>
-        <time>{ms === undefined ? 'earlier' : formatDateTime(ms)}</time>
+      <button type="button" class="event" aria-pressed={isSelected} onClick={() => onSelect(entry)}>
+        <time>{timeMs === undefined ? 'earlier' : formatDateTime(timeMs)}</time>
         <span class={`tag ${COLOURS[kind]}`} title={KIND_DESCRIPTIONS[kind]}>
           {isDirectory(event) && 'directory '}
           {kind}

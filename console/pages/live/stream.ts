@@ -16,8 +16,8 @@ import {
 } from './history.ts'
 import { ENTRIES_MAX, EventLog, type LiveEntry } from './log.ts'
 
-/** Why the stream is paused: the user pressed Pause (`asked`), scrolled down (`reading`), or the list is full of past events (`full`). */
-export type PauseReason = 'asked' | 'reading' | 'full'
+/** Why the stream is paused: the user pressed Pause (`manual`), scrolled down (`reading`), or the list is full of past events (`full`). */
+export type PauseReason = 'manual' | 'reading' | 'full'
 
 /** The stream starts this many indexes in the past, so that the page does not begin empty. Most of them may be heartbeats. */
 const RECENT_INDEXES = 2_000
@@ -31,9 +31,9 @@ export class LiveStream {
   /** The message to show if the server refused the watch, or an empty string. */
   readonly errorMessage = signal('')
   /** An upper bound on the events that left the server's history during a pause or a lost connection. */
-  readonly missed = signal(0)
+  readonly missedCount = signal(0)
   /** The server's history range when it was last fetched. */
-  readonly history = signal<HistoryRange | undefined>(undefined)
+  readonly historyRange = signal<HistoryRange | undefined>(undefined)
   readonly #cluster: ClusterTarget
   readonly #path: string
   readonly #stopVisibilityListener: () => void
@@ -56,7 +56,7 @@ export class LiveStream {
     })
   }
 
-  get next(): number {
+  get nextIndex(): number {
     return this.#nextIndex ?? 0
   }
 
@@ -89,13 +89,13 @@ export class LiveStream {
     cancelAnimationFrame(this.#frame)
   }
 
-  #restart(next: number | undefined, capacity: number): void {
+  #restart(nextIndex: number | undefined, capacity: number): void {
     this.#watch?.abort()
     this.#pending = []
     this.log.clear()
-    this.missed.value = 0
+    this.missedCount.value = 0
     this.version.value += 1
-    this.#nextIndex = next
+    this.#nextIndex = nextIndex
     this.#capacity = capacity
     this.pauseReason.value = undefined
     this.#start()
@@ -120,24 +120,24 @@ export class LiveStream {
     const onConnection = (isConnected: boolean): void => {
       if (!signal.aborted) this.isConnected.value = isConnected
     }
-    const history = await retryUntilReachable(
+    const historyRange = await retryUntilReachable(
       () => fetchHistoryRange(this.#cluster, this.#path, signal),
       signal,
       onConnection,
     )
-    const { oldest, newest } = history
-    this.history.value = history
+    const { oldest, newest } = historyRange
+    this.historyRange.value = historyRange
     this.errorMessage.value = ''
     this.#nextIndex ??= Math.max(oldest, newest + 1 - RECENT_INDEXES)
     if (this.#nextIndex === 0) this.#nextIndex = oldest
     else if (this.#nextIndex < oldest) {
-      const missed = oldest - this.#nextIndex
-      this.missed.value += missed
-      this.#enqueue({ id: this.#nextId++, missed })
+      const missedCount = oldest - this.#nextIndex
+      this.missedCount.value += missedCount
+      this.#enqueue({ id: this.#nextId++, missedCount })
       this.#nextIndex = oldest
     }
     await followKeys(this.#cluster, this.#path, {
-      from: this.#nextIndex,
+      fromIndex: this.#nextIndex,
       signal,
       onConnection,
       onEvent: (event) => {
@@ -153,7 +153,7 @@ export class LiveStream {
     const { modifiedIndex } = event.node
     const isPast = modifiedIndex <= newest
     this.#nextIndex = modifiedIndex + 1
-    this.#enqueue({ id: this.#nextId++, event, ms: isPast ? timeOf(event) : Date.now() })
+    this.#enqueue({ id: this.#nextId++, event, timeMs: isPast ? timeOf(event) : Date.now() })
     if (!isPast) this.#capacity = Number.POSITIVE_INFINITY
     else if (--this.#capacity <= 0) this.pause('full')
   }

@@ -5,7 +5,7 @@
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { Version } from '../../../src/rollout/records.ts'
 import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
-import { formatDateTime, formatInteger, UNKNOWN } from '../../format.ts'
+import { formatDateTime, formatInteger, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 
@@ -24,7 +24,7 @@ const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
 }
 
 export function GroupCard({ status }: { readonly status: RolloutStatus }) {
-  const { group, paths, phase, target, good, failure, updated } = status
+  const { group, paths, phase, target, good: lastGood, failure, updated: updatedCount } = status
   const copies = Object.keys(TONES).flatMap((state) => status.copies.filter((copy) => copy.state === state))
   return (
     <section class="card rollout" aria-label={group}>
@@ -33,7 +33,9 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
         <span class={`tag health ${PHASE_TONES[phase]}`}>{phase}</span>
         <span class="quiet">{progressText(status)}</span>
       </header>
-      {phase === 'rolling' && <progress aria-label="Copies that are up to date" value={updated} max={copies.length} />}
+      {phase === 'rolling' && (
+        <progress aria-label="Copies that are up to date" value={updatedCount} max={copies.length} />
+      )}
       {failure !== undefined && (
         <Notice kind="bad">
           <p>
@@ -55,7 +57,7 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
           ))}
         </dd>
         <VersionRow title="Newest" version={target} />
-        {good.id !== target.id && <VersionRow title="Last good" version={good} />}
+        {lastGood.id !== target.id && <VersionRow title="Last good" version={lastGood} />}
       </dl>
       <table>
         <thead>
@@ -70,7 +72,7 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
             <tr key={`${name} ${at}`}>
               <td>{name}</td>
               <td>
-                <code>{shortId(version ?? UNKNOWN)}</code>
+                <code>{shortId(version ?? UNKNOWN_TEXT)}</code>
               </td>
               <td>
                 <span class={`tag health ${TONES[state]}`}>{state}</span> {reason !== failure?.reason && reason}

@@ -1,6 +1,6 @@
 /**
- * The Rollouts page, which shows the configuration version that each instance runs. `#/rollouts/NAME` needs read permission for that group
- * only.
+ * The Rollouts page, which shows the configuration version that each instance runs. The instances of a group that follow the same paths
+ * form a cohort, and each cohort has its own card. `#/rollouts/NAME` needs read permission for that group only.
  */
 
 import { useSignal } from '@preact/signals'
@@ -19,7 +19,7 @@ import { GroupCard } from './group.tsx'
 
 export function RolloutsPage() {
   const statuses = useSignal<readonly RolloutStatus[] | undefined>(undefined)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   const currentCluster = cluster.value
   const directory = [ROLLOUTS_DIR, ...routeSegments.value.slice(0, 1).filter(Boolean), ''].join('/')
   useEffect(() => {
@@ -33,12 +33,12 @@ export function RolloutsPage() {
           abortController.signal,
         )
         statuses.value = statusesOf(cohortsInListing(node))
-        problem.value = ''
+        errorMessage.value = ''
       } catch (error) {
         if (abortController.signal.aborted) return
         const status = error instanceof HttpApiError ? error.status : 0
         if (status === 404) statuses.value = []
-        problem.value =
+        errorMessage.value =
           status === 404
             ? ''
             : status === 401
@@ -54,8 +54,8 @@ export function RolloutsPage() {
     <>
       <h1>Rollouts</h1>
       <ReadablePaths page="rollouts" paths={readableGroups.value} />
-      {problem.value !== '' && (routeSegments.value[0] || readableGroups.value.length === 0) && (
-        <Notice kind="bad">{problem.value}</Notice>
+      {errorMessage.value !== '' && (routeSegments.value[0] || readableGroups.value.length === 0) && (
+        <Notice kind="bad">{errorMessage.value}</Notice>
       )}
       {statuses.value?.length === 0 && (
         <section class="card rollout">

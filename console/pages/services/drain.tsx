@@ -1,7 +1,7 @@
 /** Takes an instance out of service and puts it back, as `muster drain` and `muster undrain` do. */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
+import { drainDirectory, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
 import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
 import { HttpApiError } from '../../api/http.ts'
 import { deleteKey, getKey, putKey } from '../../api/keys.ts'
@@ -26,7 +26,7 @@ export function DrainControls({ prefix, instance }: DrainProps) {
    */
   const hasDrainKey = useSignal<boolean | undefined>(undefined)
   const isBusy = useSignal(false)
-  const problem = useSignal('')
+  const errorMessage = useSignal('')
   /** Numbers the requests, so that an old response does not overwrite a newer one. */
   const requestCount = useSignal(0)
 
@@ -40,12 +40,12 @@ export function DrainControls({ prefix, instance }: DrainProps) {
       await request
       if (requestId === requestCount.value) hasDrainKey.value = hasKeyOnSuccess
     } catch (error) {
-      if (!(error instanceof HttpApiError && error.code === V2ErrorCode.notFound)) problem.value = explain(error)
+      if (!(error instanceof HttpApiError && error.code === V2ErrorCode.notFound)) errorMessage.value = explain(error)
       else if (requestId === requestCount.value) hasDrainKey.value = false
     }
   }
   const applyChange = async (request: Promise<unknown>, hasKeyOnSuccess: boolean): Promise<void> => {
-    problem.value = ''
+    errorMessage.value = ''
     isBusy.value = true
     await trackRequest(request, hasKeyOnSuccess, describeWriteFailure)
     isBusy.value = false
@@ -62,7 +62,7 @@ export function DrainControls({ prefix, instance }: DrainProps) {
   return (
     <>
       <h3>Draining</h3>
-      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
       {hasDrainKey.value === true && (
         <>
           <p role="status">
@@ -79,8 +79,8 @@ export function DrainControls({ prefix, instance }: DrainProps) {
           </button>
         </>
       )}
-      {hasDrainKey.value === false && reason === LOCAL_DRAIN && <LocalDrainNotice instance={instance} />}
-      {hasDrainKey.value === false && reason !== LOCAL_DRAIN && (
+      {hasDrainKey.value === false && reason === LOCAL_DRAIN_REASON && <LocalDrainNotice instance={instance} />}
+      {hasDrainKey.value === false && reason !== LOCAL_DRAIN_REASON && (
         <form class="bar" onSubmit={drain}>
           <label class="grows">
             Reason

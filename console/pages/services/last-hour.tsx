@@ -55,7 +55,7 @@ function Totals({ events }: { readonly events: readonly RegistrationEvent[] }) {
   )
 }
 
-function RegistrationRow({ event: { kind, name, id, address, ms } }: { readonly event: RegistrationEvent }) {
+function RegistrationRow({ event: { kind, name, id, address, timeMs } }: { readonly event: RegistrationEvent }) {
   const { colour, description } = KIND_DISPLAY[kind]
   return (
     <li>
@@ -65,7 +65,7 @@ function RegistrationRow({ event: { kind, name, id, address, ms } }: { readonly 
       <span class="who-turned" title={id}>
         {id === '' ? `all of ${name}` : id}
         {id !== '' && <span class="quiet">{`${name} · ${address}`}</span>}
-        <time class="quiet">{formatDateTime(ms)}</time>
+        <time class="quiet">{formatDateTime(timeMs)}</time>
       </span>
     </li>
   )

@@ -11,7 +11,7 @@ export type ServiceListLine =
  * @param query Search words. Each must occur in the service's name or in an instance's id, address, status, tags or attributes.
  * @param isOpen Whether a service is expanded. Used only without a query.
  */
-export function linesOf(
+export function serviceLinesOf(
   services: readonly ServiceView[],
   query: string,
   isOpen: (name: string) => boolean,

@@ -4,15 +4,15 @@ import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
 import { useWatchStatus } from '../../parts/stale.tsx'
-import { VirtualList, wideRowHeight } from '../../parts/virtual-list.tsx'
+import { multiColumnRowHeight, VirtualList } from '../../parts/virtual-list.tsx'
 import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
 import { CopyableCommand } from './command.tsx'
 import { InstanceDetail } from './detail.tsx'
 import { LastHour } from './last-hour.tsx'
-import { linesOf, type ServiceListLine } from './lines.ts'
+import { type ServiceListLine, serviceLinesOf } from './lines.ts'
 import { INSTANCES_MAX, type InstanceView, isDown, type ServiceView } from './registry.ts'
 import { RegistrySync } from './registry-sync.ts'
-import { CountTags, LineRow } from './row.tsx'
+import { ServiceListRow, StatusCountTags } from './row.tsx'
 
 /** The directory that `muster register` and the original registrator write to. */
 const DEFAULT_DIRECTORY = ['services']
@@ -40,16 +40,16 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
   const count = services.reduce((sum, { instances }) => sum + instances.length, 0)
   // Decided once after loading, so that the list does not expand or collapse by itself.
   const isExpandedByDefault = useMemo(() => count <= EXPANDED_INSTANCES_MAX, [isLoaded])
-  const lines = linesOf(services, query.value, (name) => toggled.value.has(name) !== isExpandedByDefault)
+  const lines = serviceLinesOf(services, query.value, (name) => toggled.value.has(name) !== isExpandedByDefault)
   const current = selected.value && findInstance(services, selected.value)
-  const first = services[0]?.name
+  const firstServiceName = services[0]?.name
   useEffect(() => {
-    if (first !== undefined && selected.value === undefined) sync.focus(first)
-  }, [sync, first])
+    if (firstServiceName !== undefined && selected.value === undefined) sync.focusService(firstServiceName)
+  }, [sync, firstServiceName])
 
   const choose = (line: ServiceListLine): void => {
     const { service } = line
-    sync.focus(service.name)
+    sync.focusService(service.name)
     if (line.kind === 'instance') selected.value = line.instance
     else if (query.value === '') toggled.value = withToggled(toggled.value, service.name)
   }
@@ -84,19 +84,19 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
             ) : (
               <VirtualList
                 count={lines.length}
-                height={wideRowHeight()}
+                rowHeight={multiColumnRowHeight()}
                 label="Services"
-                row={(at) => {
+                renderRow={(at) => {
                   const line = lines[at] as ServiceListLine
                   const { name } = line.service
                   return (
-                    <LineRow
+                    <ServiceListRow
                       key={`${line.kind} ${name}\n${line.kind === 'instance' ? line.instance.id : ''}`}
                       line={line}
-                      isChosen={line.kind === 'instance' && line.instance === current}
+                      isSelected={line.kind === 'instance' && line.instance === current}
                       keysHref={hrefOf('keys', [...directory, ...name.split('/')])}
                       pageHref={path === '/services' ? hrefOf('service', name.split('/')) : undefined}
-                      onChoose={choose}
+                      onSelect={choose}
                     />
                   )
                 }}
@@ -104,7 +104,9 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
             )}
           </div>
           {selected.value === undefined ? (
-            isLoaded && <LastHour events={sync.registrations.lastHour} isTruncated={(sync.history?.oldest ?? 1) > 1} />
+            isLoaded && (
+              <LastHour events={sync.registrations.lastHour} isTruncated={(sync.historyRange?.oldest ?? 1) > 1} />
+            )
           ) : (
             <InstanceDetail
               key={`${selected.value.name}\n${selected.value.id}`}
@@ -134,7 +136,7 @@ function Totals({ services }: { readonly services: readonly ServiceView[] }) {
     <>
       {services.length.toLocaleString('en')} {services.length === 1 ? 'service' : 'services'}{' '}
       {down > 0 && <span class="tag health bad">{down.toLocaleString('en')} down</span>}
-      <span class="instances">Instances</span> <CountTags counts={counts} />
+      <span class="instances">Instances</span> <StatusCountTags counts={counts} />
     </>
   )
 }
@@ -209,7 +211,7 @@ function findInstance(services: readonly ServiceView[], { name, id }: InstanceVi
 }
 
 function withToggled(names: ReadonlySet<string>, name: string): ReadonlySet<string> {
-  const others = new Set(names)
-  if (!others.delete(name)) others.add(name)
-  return others
+  const toggledNames = new Set(names)
+  if (!toggledNames.delete(name)) toggledNames.add(name)
+  return toggledNames
 }

@@ -1,12 +1,12 @@
 /**
- * Reads the registered services and their records from the store.
+ * Reads the registered services and their instance records (status, tags, weight and so on) from the store.
  *
  * Records are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one response, but
  * requires the root or backup role if authentication is enabled. Otherwise each service's records are read separately.
  */
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, loginOf } from '../../api/http.ts'
 import { getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
-import { type ServiceKeyValues, servicesIn, valuesOf } from './registry.ts'
+import { childValuesOf, type ServiceKeyValues, servicesIn } from './registry.ts'
 
 export interface ServicesListing {
   readonly services: ReadonlyMap<string, ServiceKeyValues>
@@ -24,10 +24,10 @@ export async function readServices(
   directory: string,
   signal: AbortSignal,
 ): Promise<ServicesListing> {
-  const all = await tryExport(cluster, directory, signal)
-  const listing = all ?? (await allowMissing(getKey(cluster, directory, { recursive: 'true' }, signal)))
+  const exported = await tryExport(cluster, directory, signal)
+  const listing = exported ?? (await allowMissing(getKey(cluster, directory, { recursive: 'true' }, signal)))
   const services = listing.node === undefined ? new Map() : servicesIn(directory, listing.node)
-  return { services, index: listing.index, hasRecords: all !== undefined }
+  return { services, index: listing.index, hasRecords: exported !== undefined }
 }
 
 /** Reads the records of one service, keyed by instance id. @throws HttpApiError, or AbortError. */
@@ -37,7 +37,7 @@ export async function readRecords(
   signal: AbortSignal,
 ): Promise<{ readonly records: ReadonlyMap<string, string>; readonly index: number }> {
   const { node, index } = await allowMissing(getKey(cluster, directory, {}, signal))
-  return { records: node === undefined ? new Map() : valuesOf(node), index }
+  return { records: node === undefined ? new Map() : childValuesOf(node), index }
 }
 
 interface IndexedNode {

@@ -17,7 +17,7 @@ export interface RegistrationEvent {
   readonly id: string
   readonly address: string
   /** Milliseconds since 1970. A past event without a time gets the time of the previous event. */
-  readonly ms: number
+  readonly timeMs: number
 }
 
 /** Beyond this number, the oldest entries are dropped. */
@@ -37,7 +37,7 @@ export class RegistrationLog {
   /** The entries of the last hour, newest first. */
   get lastHour(): readonly RegistrationEvent[] {
     const fromMs = Date.now() - HOUR_MS
-    return this.#entries.filter(({ ms }) => ms >= fromMs).reverse()
+    return this.#entries.filter(({ timeMs }) => timeMs >= fromMs).reverse()
   }
 
   /** @param isPast Whether the event comes from the history instead of happening live. */
@@ -50,13 +50,13 @@ export class RegistrationLog {
   }
 
   #toEntry({ action, node, prevNode }: KeyEvent): RegistrationEvent | undefined {
-    const ms = this.#lastMs
+    const timeMs = this.#lastMs
     const index = node.modifiedIndex
     const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
     const removalKind = action === 'expire' ? 'expired' : 'deregistered'
     if (node.dir === true || prevNode?.dir === true) {
       const name = relativeName(this.#directory, node.key) ?? ''
-      return isRemoved && name !== '' ? { index, kind: removalKind, name, id: '', address: '', ms } : undefined
+      return isRemoved && name !== '' ? { index, kind: removalKind, name, id: '', address: '', timeMs } : undefined
     }
     const parsed = parseInstanceKey(this.#directory, node.key)
     if (parsed === undefined) return undefined
@@ -64,7 +64,7 @@ export class RegistrationLog {
     const after = isRemoved ? undefined : addressOf(parsed.id, node.value)
     if (before === after) return undefined
     const kind = after === undefined ? removalKind : before === undefined ? 'registered' : 'moved'
-    return { index, kind, ...parsed, address: after ?? before ?? '', ms }
+    return { index, kind, ...parsed, address: after ?? before ?? '', timeMs }
   }
 }
 

@@ -1,9 +1,10 @@
 /**
  * Keeps the service registry (`registry.ts`) in sync with the store.
  *
- * One watch on the services directory delivers the addresses. Instance records are hidden keys, which that watch omits. A watch per service
- * would need more connections than a browser allows, so only the focused service's records are watched. Other services' records are read
- * again when one of their addresses changes, and all records are polled periodically.
+ * One watch on the services directory delivers the addresses. Instance records (status, tags and so on) are hidden keys, which that watch
+ * omits. A watch per service would need more connections than a browser allows, so records are watched only for the focused service, the
+ * one that the user last selected. Other services' records are read again when one of their addresses changes, and all records are polled
+ * periodically.
  */
 import { signal } from '@preact/signals'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
@@ -12,9 +13,9 @@ import {
   describeReadError,
   fetchHistoryRange,
   type HistoryRange,
-  pause,
   retryUntilReachable,
   runWhileVisible,
+  sleepOrThrow,
 } from '../live/history.ts'
 import { readRecords, readServices, type ServicesListing } from './read-services.ts'
 import { RegistrationLog } from './registration-log.ts'
@@ -41,13 +42,13 @@ export class RegistrySync {
   readonly errorMessage = signal('')
   /** Whether the user may read the addresses but not the records. */
   readonly areRecordsDenied = signal(false)
-  history: HistoryRange | undefined
+  historyRange: HistoryRange | undefined
   readonly #cluster: ClusterTarget
   readonly #directory: string
   readonly #stopVisibilityListener: () => void
   #timer: ReturnType<typeof setTimeout> | undefined
   #runSignal: AbortSignal | undefined
-  #restart: AbortController | undefined
+  #runController: AbortController | undefined
   #focusWatch: AbortController | undefined
   #focusedName: string | undefined
   /** Services whose records may have changed. */
@@ -64,23 +65,23 @@ export class RegistrySync {
 
   close(): void {
     this.#stopVisibilityListener()
-    this.#restart?.abort()
+    this.#runController?.abort()
     this.#focusWatch?.abort()
     clearTimeout(this.#timer)
   }
 
   /** Also watches the records of this service, in place of the previously focused one. */
-  focus(name: string): void {
+  focusService(name: string): void {
     if (this.#focusedName === name) return
     this.#focusedName = name
-    this.#followFocus()
+    this.#watchFocusedService()
   }
 
   /** @param withHistory Whether to replay the server's history to find past registrations. */
   #start(visibleSignal: AbortSignal, withHistory: boolean): void {
-    this.#restart?.abort()
-    this.#restart = new AbortController()
-    const runSignal = AbortSignal.any([visibleSignal, this.#restart.signal])
+    this.#runController?.abort()
+    this.#runController = new AbortController()
+    const runSignal = AbortSignal.any([visibleSignal, this.#runController.signal])
     this.#runSignal = runSignal
     this.#sync(runSignal, withHistory, () => this.#start(visibleSignal, false)).catch((error: unknown) => {
       if (runSignal.aborted) return
@@ -97,20 +98,20 @@ export class RegistrySync {
       await fetchHistoryRange(this.#cluster, this.#directory, runSignal),
       await readServices(this.#cluster, this.#directory, runSignal),
     ]
-    const [history, listing] = await retryUntilReachable(load, runSignal, onConnection)
+    const [historyRange, listing] = await retryUntilReachable(load, runSignal, onConnection)
     const { services, index, hasRecords } = listing
     this.errorMessage.value = ''
     this.registry = new ServiceRegistry(this.#directory)
     this.registry.load(services)
     if (withHistory) {
-      this.history = history
+      this.historyRange = historyRange
       this.registrations = new RegistrationLog(this.#directory)
     }
     this.#notifyChanged()
-    this.#followFocus()
+    this.#watchFocusedService()
     this.#pollRecords(runSignal, hasRecords).catch(() => {})
     await followKeys(this.#cluster, this.#directory, {
-      from: withHistory ? history.oldest : index + 1,
+      fromIndex: withHistory ? historyRange.oldest : index + 1,
       signal: runSignal,
       onConnection,
       onGap,
@@ -139,7 +140,7 @@ export class RegistrySync {
       const startMs = performance.now()
       if (!isLoaded) await this.#readAllRecords(runSignal)
       tookMs = performance.now() - startMs
-      await pause(Math.max(RECORDS_POLL_MS_MIN, RECORDS_PAUSE_FACTOR * tookMs), runSignal)
+      await sleepOrThrow(Math.max(RECORDS_POLL_MS_MIN, RECORDS_PAUSE_FACTOR * tookMs), runSignal)
     }
   }
 
@@ -187,7 +188,7 @@ export class RegistrySync {
   async #refreshStale(runSignal: AbortSignal): Promise<void> {
     let tookMs = 0
     for (const name of this.#staleServices) {
-      await pause(Math.max(RECORD_DELAY_MS, tookMs), runSignal)
+      await sleepOrThrow(Math.max(RECORD_DELAY_MS, tookMs), runSignal)
       const startMs = performance.now()
       this.#staleServices.delete(name)
       await this.#readRecords(name, runSignal)
@@ -195,7 +196,7 @@ export class RegistrySync {
     }
   }
 
-  #followFocus(): void {
+  #watchFocusedService(): void {
     this.#focusWatch?.abort()
     const [name, runSignal] = [this.#focusedName, this.#runSignal]
     if (name === undefined || runSignal === undefined || runSignal.aborted) return

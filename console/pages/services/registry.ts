@@ -1,8 +1,9 @@
 /**
  * The console's in-memory view of all services and instances.
  *
- * It maps keys to services and instances, and counts instances by status. It combines an address and a record into an instance with the
- * same code as `muster discover`. `registry-sync.ts` feeds it from the store.
+ * It maps keys to services and instances, and counts instances by status. Each instance has an address key and, optionally, a hidden record
+ * with its status, tags and other metadata. They are combined with the same code as in `muster discover`. `registry-sync.ts` feeds the
+ * registry from the store.
  */
 import {
   META_NAME,
@@ -17,7 +18,7 @@ import type { KeyEvent, KeyNode } from '../../api/keys.ts'
 /** Instances beyond this number are omitted, and the page shows a notice. */
 export const INSTANCES_MAX = 100_000
 
-export const WORST_FIRST: readonly InstanceStatus[] = ['critical', 'warning', 'draining', 'passing']
+export const STATUSES_WORST_FIRST: readonly InstanceStatus[] = ['critical', 'warning', 'draining', 'passing']
 
 export interface InstanceView extends ServiceInstance {
   /** `host:port`. */
@@ -86,7 +87,7 @@ export class ServiceRegistry {
       const entry = this.#getOrCreate(name)
       for (const [id, value] of addresses) entry.addresses.set(id, value)
       for (const [id, value] of records) entry.records.set(id, value)
-      for (const id of new Set([...addresses.keys(), ...records.keys()])) this.#refresh(name, entry, id)
+      for (const id of new Set([...addresses.keys(), ...records.keys()])) this.#rebuildInstance(name, entry, id)
     }
   }
 
@@ -109,7 +110,7 @@ export class ServiceRegistry {
     entry.recordsIndex = index
     if (value === undefined) entry.records.delete(id)
     else entry.records.set(id, value)
-    this.#refresh(name, entry, id.endsWith(UNCONFIRMED_SUFFIX) ? id.slice(0, -UNCONFIRMED_SUFFIX.length) : id)
+    this.#rebuildInstance(name, entry, id.endsWith(UNCONFIRMED_SUFFIX) ? id.slice(0, -UNCONFIRMED_SUFFIX.length) : id)
   }
 
   /** Applies an event from below the directory. @returns The name of the service whose instances changed, if any. */
@@ -117,7 +118,7 @@ export class ServiceRegistry {
     const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
     const isDirectory = node.dir === true || (isRemoved && prevNode?.dir === true)
     if (isDirectory) {
-      if (isRemoved) this.#remove(node.key)
+      if (isRemoved) this.#removeDirectory(node.key)
       else {
         const name = relativeName(this.#directory, node.key) ?? ''
         if (name !== '') this.#getOrCreate(name)
@@ -132,12 +133,12 @@ export class ServiceRegistry {
     if (entry.addresses.get(id) === value) return undefined
     if (value === undefined) entry.addresses.delete(id)
     else entry.addresses.set(id, value)
-    this.#refresh(name, entry, id)
+    this.#rebuildInstance(name, entry, id)
     return name
   }
 
   /** @param key A directory that was removed with all its contents. */
-  #remove(key: string): void {
+  #removeDirectory(key: string): void {
     const isAll = key === this.#directory || this.#directory.startsWith(`${key}/`)
     const name = relativeName(this.#directory, key)
     for (const [other, { instances }] of [...this.#services]) {
@@ -166,7 +167,7 @@ export class ServiceRegistry {
     return entry
   }
 
-  #refresh(name: string, entry: ServiceState, id: string): void {
+  #rebuildInstance(name: string, entry: ServiceState, id: string): void {
     const value = entry.addresses.get(id)
     const record = entry.records.get(id)
     const instance = withUnconfirmedMark(
@@ -203,7 +204,7 @@ export function servicesIn(directory: string, root: KeyNode): ReadonlyMap<string
     let hasSubdirectories = false
     for (const child of node.nodes ?? []) {
       const last = child.key.slice(child.key.lastIndexOf('/') + 1)
-      if (last === META_NAME) records = valuesOf(child)
+      if (last === META_NAME) records = childValuesOf(child)
       else if (last.startsWith('_')) continue
       else if (child.dir !== true) addresses.set(last, child.value ?? '')
       else {
@@ -220,7 +221,7 @@ export function servicesIn(directory: string, root: KeyNode): ReadonlyMap<string
 }
 
 /** The values of a directory's direct children, keyed by their last path segment. */
-export function valuesOf({ nodes = [] }: KeyNode): Map<string, string> {
+export function childValuesOf({ nodes = [] }: KeyNode): Map<string, string> {
   return new Map(nodes.map(({ key, value = '' }) => [key.slice(key.lastIndexOf('/') + 1), value]))
 }
 
@@ -246,7 +247,9 @@ function toServiceView(name: string, { instances }: ServiceState): ServiceView {
   const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
   for (const { status } of instances.values()) counts[status] += 1
   const sorted = [...instances.values()].sort(
-    (one, other) => WORST_FIRST.indexOf(one.status) - WORST_FIRST.indexOf(other.status) || (one.id < other.id ? -1 : 1),
+    (one, other) =>
+      STATUSES_WORST_FIRST.indexOf(one.status) - STATUSES_WORST_FIRST.indexOf(other.status) ||
+      (one.id < other.id ? -1 : 1),
   )
   return { name, instances: sorted, counts }
 }
@@ -257,5 +260,5 @@ export function isDown({ counts }: ServiceView): boolean {
 }
 
 function rankOf(service: ServiceView): number {
-  return isDown(service) ? -1 : WORST_FIRST.findIndex((status) => service.counts[status] > 0)
+  return isDown(service) ? -1 : STATUSES_WORST_FIRST.findIndex((status) => service.counts[status] > 0)
 }

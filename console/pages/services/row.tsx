@@ -3,20 +3,20 @@
 import { formatDateTime } from '../../format.ts'
 import { StatusTag } from './detail.tsx'
 import type { ServiceListLine } from './lines.ts'
-import { type InstanceView, type StatusCounts, WORST_FIRST } from './registry.ts'
+import { type InstanceView, STATUSES_WORST_FIRST, type StatusCounts } from './registry.ts'
 
-export interface LineRowProps {
+export interface ServiceListRowProps {
   readonly line: ServiceListLine
-  readonly isChosen: boolean
+  readonly isSelected: boolean
   /** The link to the service's directory on the Keys page. */
   readonly keysHref: string
   /** The link to the service's page. Undefined for a service outside /services, which has no page. */
   readonly pageHref: string | undefined
-  readonly onChoose: (line: ServiceListLine) => void
+  readonly onSelect: (line: ServiceListLine) => void
 }
 
-export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRowProps) {
-  const choose = (): void => onChoose(line)
+export function ServiceListRow({ line, isSelected, keysHref, pageHref, onSelect }: ServiceListRowProps) {
+  const choose = (): void => onSelect(line)
   if (line.kind === 'empty') {
     return (
       <li class="row nobody-left">
@@ -32,7 +32,7 @@ export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRo
       <li class="service-line">
         <button type="button" class="service" aria-expanded={line.isOpen} onClick={choose}>
           <span class="name">{name}</span>
-          <CountTags counts={counts} />
+          <StatusCountTags counts={counts} />
         </button>
         {pageHref !== undefined && (
           <a href={pageHref} aria-label={`Open ${name}`}>
@@ -42,20 +42,20 @@ export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRo
       </li>
     )
   }
-  return <InstanceRow instance={line.instance} isChosen={isChosen} onChoose={choose} />
+  return <InstanceRow instance={line.instance} isSelected={isSelected} onSelect={choose} />
 }
 
 interface InstanceRowProps {
   readonly instance: InstanceView
-  readonly isChosen: boolean
-  readonly onChoose: () => void
+  readonly isSelected: boolean
+  readonly onSelect: () => void
 }
 
-export function InstanceRow({ instance, isChosen, onChoose }: InstanceRowProps) {
+export function InstanceRow({ instance, isSelected, onSelect }: InstanceRowProps) {
   const { id, address, status, tags, since, reason } = instance
   return (
     <li>
-      <button type="button" class="instance" aria-pressed={isChosen} onClick={onChoose}>
+      <button type="button" class="instance" aria-pressed={isSelected} onClick={onSelect}>
         <StatusTag status={status} />
         <span class="id">{id}</span>
         <code>{address}</code>
@@ -70,8 +70,8 @@ export function InstanceRow({ instance, isChosen, onChoose }: InstanceRowProps) 
   )
 }
 
-export function CountTags({ counts }: { readonly counts: StatusCounts }) {
-  const present = WORST_FIRST.filter((status) => counts[status] > 0)
+export function StatusCountTags({ counts }: { readonly counts: StatusCounts }) {
+  const present = STATUSES_WORST_FIRST.filter((status) => counts[status] > 0)
   if (present.length === 0) return <span class="tag health bad">no instances</span>
   return (
     <>

@@ -5,11 +5,11 @@
  */
 
 /** A role's patterns as the API returns them. Null if none were ever granted. */
-export type PatternList = readonly string[] | null
+export type ApiPatternList = readonly string[] | null
 
 export interface ApiRole {
   readonly role: string
-  readonly permissions: { readonly kv: { readonly read: PatternList; readonly write: PatternList } }
+  readonly permissions: { readonly kv: { readonly read: ApiPatternList; readonly write: ApiPatternList } }
 }
 
 export const ROOT = 'root'

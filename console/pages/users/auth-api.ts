@@ -13,7 +13,7 @@ import {
   userExists,
 } from '../../../src/auth/procedures.ts'
 import { type ApiRequestOptions, type ClusterTarget, fetchApi, fetchJson, HttpApiError } from '../../api/http.ts'
-import type { ApiRole, PatternList } from './access-check.ts'
+import type { ApiPatternList, ApiRole } from './access-check.ts'
 
 export interface UserWithRoles {
   readonly user: string
@@ -121,7 +121,7 @@ export async function changeRole(
   await put(cluster, `roles/${encodeURIComponent(role)}`, { role, grant, revoke })
 }
 
-function difference(list: PatternList, others: PatternList): readonly string[] {
+function difference(list: ApiPatternList, others: ApiPatternList): readonly string[] {
   return (list ?? []).filter((each) => others?.includes(each) !== true)
 }
 

@@ -11,7 +11,7 @@ import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
 import { GUEST, ROOT } from './access-check.ts'
 import { type AuthState, authClient, changeUser, createUser, readOpenPeerPorts, setAuthEnabled } from './auth-api.ts'
-import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
+import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
 import type { SectionProps } from './users.tsx'
 
 export function AuthSwitch({ auth, onChange }: SectionProps) {
@@ -90,10 +90,10 @@ function EnableAuthDialog({ auth, onClose }: AuthDialogProps) {
     logIn(password === '' ? undefined : `${ROOT}:${password}`)
   }
   return (
-    <FormDialog title="Enable authentication?" action="Enable" submit={submit} onClose={onClose}>
+    <FormDialog title="Enable authentication?" submitLabel="Enable" submit={submit} onClose={onClose}>
       <p>Users with the role root can do everything. Only they can see this page and disable authentication again.</p>
       {hasRoot && <p>The user root exists. Give it a new password here if you do not know the old one.</p>}
-      <NewPassword
+      <NewPasswordFields
         label={hasRoot ? 'New password for root (leave empty to keep it)' : 'Password for the new user root'}
         isRequired={!hasRoot}
         userName={ROOT}
@@ -126,7 +126,7 @@ function DisableAuthDialog({ onClose }: AuthDialogProps) {
     logIn(undefined)
   }
   return (
-    <FormDialog title="Disable authentication?" action="Disable" isDanger submit={submit} onClose={onClose}>
+    <FormDialog title="Disable authentication?" submitLabel="Disable" isDangerous submit={submit} onClose={onClose}>
       <p>
         Anyone who can reach this cluster can then read and write everything, including users. Users and roles are kept.
       </p>

@@ -10,8 +10,8 @@ import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 export interface FormDialogProps {
   readonly title: string
   /** The label of the submit button. */
-  readonly action: string
-  readonly isDanger?: boolean
+  readonly submitLabel: string
+  readonly isDangerous?: boolean
   /** Applies the change. An error that it throws is shown in the dialog. */
   readonly submit: (fields: FormData) => Promise<void>
   /** Called when the dialog has closed. */
@@ -19,20 +19,20 @@ export interface FormDialogProps {
   readonly children: ComponentChildren
 }
 
-export function FormDialog({ title, action, isDanger = false, submit, onClose, children }: FormDialogProps) {
-  const problem = useSignal('')
+export function FormDialog({ title, submitLabel, isDangerous = false, submit, onClose, children }: FormDialogProps) {
+  const errorMessage = useSignal('')
   const isBusy = useSignal(false)
   const send = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const form = event.currentTarget as HTMLFormElement
     if (isBusy.value) return
     isBusy.value = true
-    problem.value = ''
+    errorMessage.value = ''
     try {
       await submit(new FormData(form))
       closeDialog(form)
     } catch (error) {
-      problem.value = describeWriteFailure(error)
+      errorMessage.value = describeWriteFailure(error)
     } finally {
       isBusy.value = false
     }
@@ -41,13 +41,13 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
     <Dialog title={title} onClose={onClose}>
       <form class="people-form" onSubmit={send}>
         {children}
-        {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons
-          class={isDanger ? 'danger' : 'main'}
+          class={isDangerous ? 'danger' : 'main'}
           disabled={isBusy.value}
-          {...(action === 'Save' || action === 'Create' ? SAVE_SHORTCUT_PROPS : {})}
+          {...(submitLabel === 'Save' || submitLabel === 'Create' ? SAVE_SHORTCUT_PROPS : {})}
         >
-          {action}
+          {submitLabel}
         </DialogButtons>
       </form>
     </Dialog>
@@ -62,7 +62,7 @@ export interface NewPasswordProps {
 }
 
 /** The fields `password` and `again` for entering a new password twice, since a typo would lock the user out. */
-export function NewPassword({ label, isRequired, userName }: NewPasswordProps) {
+export function NewPasswordFields({ label, isRequired, userName }: NewPasswordProps) {
   return (
     <>
       {userName !== undefined && <input hidden autocomplete="username" value={userName} readOnly />}

@@ -13,7 +13,7 @@ import { isStale } from '../../parts/stale.tsx'
 import { cluster, isReadOnly, logIn, loginVersion, user } from '../../state.ts'
 import { type AuthState, changeOwnPassword, readAuthState } from './auth-api.ts'
 import { AuthSwitch } from './auth-switch.tsx'
-import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
+import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
 import { PathCheck } from './path-check.tsx'
 import { Roles } from './roles.tsx'
 import { Tokens } from './tokens.tsx'
@@ -124,8 +124,8 @@ function OwnPassword({ name }: { readonly name: string }) {
         Change your password…
       </button>
       {isOpen.value && (
-        <FormDialog title="Change your password" action="Save" submit={submit} onClose={show(false)}>
-          <NewPassword label="New password" isRequired userName={name} />
+        <FormDialog title="Change your password" submitLabel="Save" submit={submit} onClose={show(false)}>
+          <NewPasswordFields label="New password" isRequired userName={name} />
         </FormDialog>
       )}
     </>

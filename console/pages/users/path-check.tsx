@@ -97,15 +97,15 @@ function CheckResults({ roles, isGuest, name, path }: CheckResultsProps) {
   const findGrant = (request: AccessQuery): MatchingGrant | undefined =>
     isGuest ? findGuestGrant(roles[0], request) : findUserGrant(roles, request)
   const results = OPERATIONS.map(({ label, ...request }) => ({
-    says: label,
+    label,
     grant: findGrant({ ...request, key: path }),
-    below: path.endsWith('/') ? undefined : findGrant({ ...request, key: `${path}/` }),
+    grantBelow: path.endsWith('/') ? undefined : findGrant({ ...request, key: `${path}/` }),
   }))
   return (
     <>
       <table>
         <tbody>
-          {results.map(({ says: label, grant, below }) => (
+          {results.map(({ label, grant, grantBelow }) => (
             <tr key={label}>
               <th scope="row">{label}</th>
               <td>
@@ -113,12 +113,12 @@ function CheckResults({ roles, isGuest, name, path }: CheckResultsProps) {
               </td>
               <td>
                 {grant !== undefined && <GrantedBy grant={grant} />}
-                {grant === undefined && below !== undefined && (
+                {grant === undefined && grantBelow !== undefined && (
                   <>
-                    only keys below it: <code>{below.pattern}</code>
+                    only keys below it: <code>{grantBelow.pattern}</code>
                   </>
                 )}
-                {grant === undefined && below === undefined && (
+                {grant === undefined && grantBelow === undefined && (
                   <span class="quiet">
                     {isGuest ? 'the role guest does not allow it' : `no role of ${name} allows it`}
                   </span>
@@ -128,7 +128,7 @@ function CheckResults({ roles, isGuest, name, path }: CheckResultsProps) {
           ))}
         </tbody>
       </table>
-      {results.some(({ grant, below }) => grant === undefined && below !== undefined) && (
+      {results.some(({ grant, grantBelow }) => grant === undefined && grantBelow !== undefined) && (
         <p class="quiet">
           To list the keys below it, request <code>{path}/</code> with the trailing slash.
         </p>

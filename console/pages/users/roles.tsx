@@ -2,7 +2,7 @@
  * The table of roles with their patterns, and the dialogs that create, edit and delete a role.
  */
 import { cluster } from '../../state.ts'
-import { type ApiRole, GUEST, type PatternList, ROOT } from './access-check.ts'
+import { type ApiPatternList, type ApiRole, GUEST, ROOT } from './access-check.ts'
 import { type AuthState, addRole, changeRole, deleteUserOrRole, type RolePatterns } from './auth-api.ts'
 import { FormDialog } from './form-dialog.tsx'
 import { Table } from './table.tsx'
@@ -10,47 +10,47 @@ import { useTableDialog } from './use-table-dialog.ts'
 import type { SectionProps } from './users.tsx'
 
 export function Roles({ auth, onChange }: SectionProps) {
-  const { dialog, ask: open, close } = useTableDialog<ApiRole>(onChange)
+  const { dialog, open, close } = useTableDialog<ApiRole>(onChange)
   return (
     <>
       <Table
         title="Roles"
-        noun="role"
-        columns={['Name', READ, WRITE]}
+        itemName="role"
+        columns={['Name', READ_COLUMN, WRITE_COLUMN]}
         items={auth.roles}
         nameOf={({ role }) => role}
-        empty="There are no roles yet."
+        emptyText="There are no roles yet."
         onAdd={() => open({ kind: 'new' })}
-        onChange={(role) => open({ kind: 'change', entry: role })}
-        onDelete={(role) => open({ kind: 'delete', entry: role })}
-        protectionOf={({ role }) => (role === ROOT ? 'readOnly' : 'none')}
-        row={(role) => (
+        onEdit={(role) => open({ kind: 'change', item: role })}
+        onDelete={(role) => open({ kind: 'delete', item: role })}
+        editRestrictionOf={({ role }) => (role === ROOT ? 'readOnly' : 'none')}
+        renderCells={(role) => (
           <>
             <th scope="row">
               <span class="name">{role.role}</span>
               {role.role === GUEST && <span class="quiet">without a login</span>}
             </th>
-            <PatternCell column={READ} role={role} patterns={role.permissions.kv.read} />
-            <PatternCell column={WRITE} role={role} patterns={role.permissions.kv.write} />
+            <PatternCell column={READ_COLUMN} role={role} patterns={role.permissions.kv.read} />
+            <PatternCell column={WRITE_COLUMN} role={role} patterns={role.permissions.kv.write} />
           </>
         )}
       />
       {dialog?.kind === 'new' && <NewRole auth={auth} onClose={close} />}
-      {dialog?.kind === 'change' && <ChangeRole role={dialog.entry} onClose={close} />}
-      {dialog?.kind === 'delete' && <DeleteRole role={dialog.entry} auth={auth} onClose={close} />}
+      {dialog?.kind === 'change' && <ChangeRole role={dialog.item} onClose={close} />}
+      {dialog?.kind === 'delete' && <DeleteRole role={dialog.item} auth={auth} onClose={close} />}
     </>
   )
 }
 
-const READ = 'May read'
-const WRITE = 'May write'
+const READ_COLUMN = 'May read'
+const WRITE_COLUMN = 'May write'
 /** The maximum number of patterns shown in a cell. The edit dialog shows all of them. */
 const PATTERNS_SHOWN_MAX = 8
 
 interface PatternCellProps {
   readonly column: string
   readonly role: ApiRole
-  readonly patterns: PatternList
+  readonly patterns: ApiPatternList
 }
 
 function PatternCell({ column, role, patterns }: PatternCellProps) {
@@ -79,7 +79,7 @@ function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose
     await addRole(cluster.value, name, readPatterns(fields, []))
   }
   return (
-    <FormDialog title="New role" action="Create" submit={submit} onClose={onClose}>
+    <FormDialog title="New role" submitLabel="Create" submit={submit} onClose={onClose}>
       <label>
         Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck={false} />
       </label>
@@ -93,7 +93,7 @@ function ChangeRole({ role, onClose }: { readonly role: ApiRole; readonly onClos
   const submit = (fields: FormData): Promise<void> =>
     changeRole(cluster.value, role, readPatterns(fields, [...(read ?? []), ...(write ?? [])]))
   return (
-    <FormDialog title={`Edit the role ${role.role}`} action="Save" submit={submit} onClose={onClose}>
+    <FormDialog title={`Edit the role ${role.role}`} submitLabel="Save" submit={submit} onClose={onClose}>
       <PatternFields read={read ?? []} write={write ?? []} />
     </FormDialog>
   )
@@ -106,19 +106,19 @@ interface DeleteProps {
 }
 
 function DeleteRole({ role: { role }, auth, onClose }: DeleteProps) {
-  const holders = auth.users.filter((user) => user.roles.some((own) => own.role === role)).length
+  const userCount = auth.users.filter((user) => user.roles.some((own) => own.role === role)).length
   return (
     <FormDialog
       title={`Delete the role ${role}?`}
-      action="Delete"
-      isDanger
+      submitLabel="Delete"
+      isDangerous
       submit={() => deleteUserOrRole(cluster.value, 'roles', role)}
       onClose={onClose}
     >
       <p>
         {role === GUEST
           ? 'Requests without a login may then do nothing.'
-          : `${holders === 1 ? 'One user has' : `${holders} users have`} this role and will lose its permissions.`}
+          : `${userCount === 1 ? 'One user has' : `${userCount} users have`} this role and will lose its permissions.`}
       </p>
     </FormDialog>
   )
@@ -142,12 +142,14 @@ function PatternFields({ read, write }: RolePatterns) {
   )
 }
 
-/** @param known The role's existing patterns, which are accepted without validation. @throws Error if a new pattern cannot match any key. */
-function readPatterns(fields: FormData, known: readonly string[]): RolePatterns {
+/**
+ * @param existingPatterns The role's patterns, which are accepted without validation. @throws Error if a new pattern cannot match any key.
+ */
+function readPatterns(fields: FormData, existingPatterns: readonly string[]): RolePatterns {
   const listOf = (name: string): readonly string[] => {
     const lines = String(fields.get(name)).split('\n')
     const patterns = [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
-    const invalid = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !known.includes(pattern))
+    const invalid = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !existingPatterns.includes(pattern))
     if (invalid !== undefined) throw new Error(`"${invalid}" matches nothing: paths begin with "/".`)
     return patterns
   }

@@ -11,24 +11,36 @@ const FILTER_ROWS_MIN = 12
 export interface TableProps<Item> {
   readonly title: string
   /** The singular name of an item, such as `user`. */
-  readonly noun: string
+  readonly itemName: string
   readonly columns: readonly string[]
   readonly items: readonly Item[]
   readonly nameOf: (item: Item) => string
   /** Renders the cells of one item. */
-  readonly row: (item: Item) => ComponentChildren
-  readonly empty: string
+  readonly renderCells: (item: Item) => ComponentChildren
+  readonly emptyText: string
   /** If a handler is omitted, its button is not shown. */
   readonly onAdd?: () => void
-  readonly onChange?: (item: Item) => void
+  readonly onEdit?: (item: Item) => void
   readonly onDelete: (item: Item) => void
   readonly deleteLabel?: string
-  /** Whether an item is protected from deletion or from all changes, because it is required or built in. */
-  readonly protectionOf: (item: Item) => 'none' | 'undeletable' | 'readOnly'
+  /** Whether an item cannot be deleted, or cannot be changed at all, because it is required or built in. */
+  readonly editRestrictionOf: (item: Item) => 'none' | 'undeletable' | 'readOnly'
 }
 
 export function Table<Item>(props: TableProps<Item>) {
-  const { title, noun, columns, items, nameOf, row, empty, onAdd, onChange, onDelete, protectionOf } = props
+  const {
+    title,
+    itemName,
+    columns,
+    items,
+    nameOf,
+    renderCells,
+    emptyText,
+    onAdd,
+    onEdit,
+    onDelete,
+    editRestrictionOf,
+  } = props
   const filterText = useSignal('')
   const found = items.filter((item) => nameOf(item).toLowerCase().includes(filterText.value.toLowerCase()))
   const shown = found.slice(0, ROWS_MAX)
@@ -50,12 +62,12 @@ export function Table<Item>(props: TableProps<Item>) {
         )}
         {!isReadOnly.value && onAdd !== undefined && (
           <button type="button" onClick={onAdd}>
-            New {noun}
+            New {itemName}
           </button>
         )}
       </div>
       {items.length === 0 ? (
-        <p class="quiet">{empty}</p>
+        <p class="quiet">{emptyText}</p>
       ) : (
         <table class="list">
           <thead>
@@ -71,17 +83,21 @@ export function Table<Item>(props: TableProps<Item>) {
           <tbody>
             {shown.map((item) => (
               <tr key={nameOf(item)}>
-                {row(item)}
+                {renderCells(item)}
                 {!isReadOnly.value && (
                   <td class="acts">
-                    {protectionOf(item) !== 'readOnly' && onChange !== undefined && (
-                      <RowButton label="Edit" subject={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
+                    {editRestrictionOf(item) !== 'readOnly' && onEdit !== undefined && (
+                      <RowButton
+                        label="Edit"
+                        subject={`the ${itemName} ${nameOf(item)}`}
+                        onClick={() => onEdit(item)}
+                      />
                     )}
-                    {protectionOf(item) === 'none' && (
+                    {editRestrictionOf(item) === 'none' && (
                       <RowButton
                         label={props.deleteLabel ?? 'Delete'}
-                        subject={`the ${noun} ${nameOf(item)}`}
-                        run={() => onDelete(item)}
+                        subject={`the ${itemName} ${nameOf(item)}`}
+                        onClick={() => onDelete(item)}
                       />
                     )}
                   </td>
@@ -105,14 +121,14 @@ export function Table<Item>(props: TableProps<Item>) {
 function RowButton({
   label,
   subject,
-  run,
+  onClick,
 }: {
   readonly label: string
   readonly subject: string
-  readonly run: () => void
+  readonly onClick: () => void
 }) {
   return (
-    <button type="button" class="plain" aria-label={`${label} ${subject}`} onClick={run}>
+    <button type="button" class="plain" aria-label={`${label} ${subject}`} onClick={onClick}>
       {label}
     </button>
   )

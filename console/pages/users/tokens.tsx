@@ -11,20 +11,20 @@ import { useTableDialog } from './use-table-dialog.ts'
 const EXPIRY_WARNING_MS = 7 * 86_400_000
 
 export function Tokens({ tokens, onChange }: { readonly tokens: readonly TokenJson[]; readonly onChange: () => void }) {
-  const { dialog, ask: open, close } = useTableDialog<TokenJson>(onChange)
+  const { dialog, open, close } = useTableDialog<TokenJson>(onChange)
   return (
     <>
       <Table
         title="Tokens"
-        noun="token"
+        itemName="token"
         columns={['User', 'Id', 'Expires']}
         items={[...tokens].sort((one, other) => expiresAtMs(one) - expiresAtMs(other))}
         nameOf={({ id, user }) => `${id} of ${user}`}
-        empty="There are no tokens. muster token add makes one."
-        onDelete={(token) => open({ kind: 'delete', entry: token })}
+        emptyText="There are no tokens. muster token add makes one."
+        onDelete={(token) => open({ kind: 'delete', item: token })}
         deleteLabel="Revoke"
-        protectionOf={() => 'none'}
-        row={(token) => (
+        editRestrictionOf={() => 'none'}
+        renderCells={(token) => (
           <>
             <th scope="row">
               <span class="name">{token.user}</span>
@@ -40,13 +40,13 @@ export function Tokens({ tokens, onChange }: { readonly tokens: readonly TokenJs
       />
       {dialog?.kind === 'delete' && (
         <FormDialog
-          title={`Revoke this token of ${dialog.entry.user}?`}
-          action="Revoke"
-          isDanger
-          submit={() => revokeToken(cluster.value, dialog.entry.id)}
+          title={`Revoke this token of ${dialog.item.user}?`}
+          submitLabel="Revoke"
+          isDangerous
+          submit={() => revokeToken(cluster.value, dialog.item.id)}
           onClose={close}
         >
-          <p>Programs that use the token {dialog.entry.id} are refused from then on, and their watches end.</p>
+          <p>Programs that use the token {dialog.item.id} are refused from then on, and their watches end.</p>
         </FormDialog>
       )}
     </>

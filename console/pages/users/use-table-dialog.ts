@@ -3,7 +3,7 @@
  */
 import { useSignal } from '@preact/signals'
 
-export type TableDialog<T> = { readonly kind: 'new' } | { readonly kind: 'change' | 'delete'; readonly entry: T }
+export type TableDialog<T> = { readonly kind: 'new' } | { readonly kind: 'change' | 'delete'; readonly item: T }
 
 /** @param onChange Called when a dialog closes, because it may have changed something. */
 export function useTableDialog<T>(onChange: () => void) {
@@ -15,5 +15,5 @@ export function useTableDialog<T>(onChange: () => void) {
     dialog.value = undefined
     onChange()
   }
-  return { dialog: dialog.value, ask: open, close }
+  return { dialog: dialog.value, open, close }
 }

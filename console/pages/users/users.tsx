@@ -4,7 +4,7 @@
 import { cluster, logIn, user as ownName } from '../../state.ts'
 import { ROOT } from './access-check.ts'
 import { type AuthState, changeUser, createUser, deleteUserOrRole, roleNames, type UserWithRoles } from './auth-api.ts'
-import { FormDialog, NewPassword, readPassword } from './form-dialog.tsx'
+import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
 import { Table } from './table.tsx'
 import { useTableDialog } from './use-table-dialog.ts'
 
@@ -15,21 +15,21 @@ export interface SectionProps {
 }
 
 export function Users({ auth, onChange }: SectionProps) {
-  const { dialog, ask: open, close } = useTableDialog<UserWithRoles>(onChange)
+  const { dialog, open, close } = useTableDialog<UserWithRoles>(onChange)
   return (
     <>
       <Table
         title="Users"
-        noun="user"
+        itemName="user"
         columns={['Name', 'Roles']}
         items={auth.users}
         nameOf={({ user }) => user}
-        empty="There are no users yet."
+        emptyText="There are no users yet."
         onAdd={() => open({ kind: 'new' })}
-        onChange={(user) => open({ kind: 'change', entry: user })}
-        onDelete={(user) => open({ kind: 'delete', entry: user })}
-        protectionOf={({ user }) => (user === ROOT && auth.isEnabled ? 'undeletable' : 'none')}
-        row={(user) => (
+        onEdit={(user) => open({ kind: 'change', item: user })}
+        onDelete={(user) => open({ kind: 'delete', item: user })}
+        editRestrictionOf={({ user }) => (user === ROOT && auth.isEnabled ? 'undeletable' : 'none')}
+        renderCells={(user) => (
           <>
             <th scope="row">
               <span class="name">{user.user}</span>
@@ -49,8 +49,8 @@ export function Users({ auth, onChange }: SectionProps) {
         )}
       />
       {dialog?.kind === 'new' && <NewUser auth={auth} onClose={close} />}
-      {dialog?.kind === 'change' && <ChangeUser auth={auth} user={dialog.entry} onClose={close} />}
-      {dialog?.kind === 'delete' && <DeleteUser user={dialog.entry} onClose={close} />}
+      {dialog?.kind === 'change' && <ChangeUser auth={auth} user={dialog.item} onClose={close} />}
+      {dialog?.kind === 'delete' && <DeleteUser user={dialog.item} onClose={close} />}
     </>
   )
 }
@@ -62,12 +62,12 @@ function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose
     await createUser(cluster.value, name, readPassword(fields), fields.getAll('role').map(String))
   }
   return (
-    <FormDialog title="New user" action="Create" submit={submit} onClose={onClose}>
+    <FormDialog title="New user" submitLabel="Create" submit={submit} onClose={onClose}>
       <label>
         Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck={false} />
       </label>
-      <NewPassword label="Password" isRequired />
-      <RoleCheckboxes auth={auth} held={[]} />
+      <NewPasswordFields label="Password" isRequired />
+      <RoleCheckboxes auth={auth} currentRoles={[]} />
     </FormDialog>
   )
 }
@@ -79,21 +79,21 @@ interface EditUserProps {
 }
 
 function ChangeUser({ auth, user, onClose }: EditUserProps) {
-  const held = user.roles.map(({ role }) => role)
+  const currentRoles = user.roles.map(({ role }) => role)
   const submit = async (fields: FormData): Promise<void> => {
     const selectedRoles = new Set(fields.getAll('role').map(String))
     // A disabled checkbox is not included in the form data.
     if (user.user === ROOT) selectedRoles.add(ROOT)
     const password = readPassword(fields)
-    const grant = [...selectedRoles].filter((role) => !held.includes(role))
-    const revoke = held.filter((role) => !selectedRoles.has(role))
+    const grant = [...selectedRoles].filter((role) => !currentRoles.includes(role))
+    const revoke = currentRoles.filter((role) => !selectedRoles.has(role))
     await changeUser(cluster.value, user.user, { password, grant, revoke })
     if (password !== '' && user.user === ownName.value) logIn(`${user.user}:${password}`)
   }
   return (
-    <FormDialog title={`Edit ${user.user}`} action="Save" submit={submit} onClose={onClose}>
-      <RoleCheckboxes auth={auth} held={held} isRootUser={user.user === ROOT} />
-      <NewPassword label="New password (leave empty to keep it)" isRequired={false} userName={user.user} />
+    <FormDialog title={`Edit ${user.user}`} submitLabel="Save" submit={submit} onClose={onClose}>
+      <RoleCheckboxes auth={auth} currentRoles={currentRoles} isRootUser={user.user === ROOT} />
+      <NewPasswordFields label="New password (leave empty to keep it)" isRequired={false} userName={user.user} />
     </FormDialog>
   )
 }
@@ -102,8 +102,8 @@ function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'auth'>) {
   return (
     <FormDialog
       title={`Delete ${user}?`}
-      action="Delete"
-      isDanger
+      submitLabel="Delete"
+      isDangerous
       submit={() => deleteUserOrRole(cluster.value, 'users', user)}
       onClose={onClose}
     >
@@ -117,7 +117,7 @@ function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'auth'>) {
 
 interface RoleCheckboxesProps {
   readonly auth: AuthState
-  readonly held: readonly string[]
+  readonly currentRoles: readonly string[]
   /** The user root always has the role root, so that checkbox is disabled. */
   readonly isRootUser?: boolean
 }
@@ -125,9 +125,9 @@ interface RoleCheckboxesProps {
 /** The maximum number of role checkboxes. The user's current roles are always included. */
 const CHECKBOXES_MAX = 300
 
-function RoleCheckboxes({ auth, held, isRootUser = false }: RoleCheckboxesProps) {
+function RoleCheckboxes({ auth, currentRoles, isRootUser = false }: RoleCheckboxesProps) {
   const names = roleNames(auth)
-  const shown = [...new Set([...held, ...names])].slice(0, Math.max(CHECKBOXES_MAX, held.length)).sort()
+  const shown = [...new Set([...currentRoles, ...names])].slice(0, Math.max(CHECKBOXES_MAX, currentRoles.length)).sort()
   return (
     <fieldset class="boxes">
       <legend>Roles</legend>
@@ -137,7 +137,7 @@ function RoleCheckboxes({ auth, held, isRootUser = false }: RoleCheckboxesProps)
             type="checkbox"
             name="role"
             value={role}
-            defaultChecked={held.includes(role)}
+            defaultChecked={currentRoles.includes(role)}
             disabled={isRootUser && role === ROOT}
           />
           {role}

@@ -1,5 +1,7 @@
 /**
  * Runs several ambassador listeners in one process: opens them, keeps the instance list of each up to date, and shuts them down.
+ *
+ * The ambassador is a TCP proxy that gives a service one fixed address.
  */
 
 import type { InstanceList } from '../../catalog/discover.ts'
@@ -11,28 +13,28 @@ import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { Listener } from './listener.ts'
-import type { ListenerSettings, ServingSettings } from './settings.ts'
+import type { ForwardingSettings, ListenerSettings } from './settings.ts'
 
 /** The longest backoff before a failed service lookup is retried. */
 const BACKOFF_MS_MAX = 30_000
 
-export interface AmbassadorParts {
+export interface AmbassadorOptions {
   readonly client: Keys
   readonly lookup: LookOptions
-  readonly serving: ServingSettings
+  readonly forwarding: ForwardingSettings
   readonly log: AgentLog
   readonly cache?: StateCache | undefined
 }
 
 export class Ambassador {
   readonly listeners: readonly Listener[]
-  readonly #parts: AmbassadorParts
+  readonly #options: AmbassadorOptions
   readonly #shutdown = new AbortController()
   readonly #tasks: Promise<void>[] = []
 
-  constructor(listeners: readonly ListenerSettings[], parts: AmbassadorParts) {
-    this.#parts = parts
-    this.listeners = listeners.map((settings) => new Listener(settings, parts.serving, parts.log))
+  constructor(listeners: readonly ListenerSettings[], options: AmbassadorOptions) {
+    this.#options = options
+    this.listeners = listeners.map((settings) => new Listener(settings, options.forwarding, options.log))
   }
 
   /**
@@ -60,35 +62,35 @@ export class Ambassador {
 
   /** Resets all connections, so that a pending `close` resolves soon. */
   reset(): void {
-    for (const listener of this.listeners) listener.reset()
+    for (const listener of this.listeners) listener.resetConnections()
   }
 
   async #startFromCache(listener: Listener): Promise<void> {
-    const { cache } = this.#parts
+    const { cache } = this.#options
     const cached = cache?.get<InstanceList>(listener.settings.service)
     if (cached === undefined) return
     await pause(CACHE_FALLBACK_MS, this.#shutdown.signal)
-    if (listener.list !== undefined || this.#shutdown.signal.aborted) return
-    cache?.logUse()
-    listener.replace({ ...cached, stale: true })
+    if (listener.instanceList !== undefined || this.#shutdown.signal.aborted) return
+    cache?.logFallbackOnce()
+    listener.setInstances({ ...cached, stale: true })
   }
 
   async #followService(listener: Listener): Promise<void> {
     const { signal } = this.#shutdown
-    const { client, lookup, log, cache } = this.#parts
+    const { client, lookup, log, cache } = this.#options
     const { service } = listener.settings
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
         for await (const list of discover(client, service, { ...lookup, healthyOnly: true, signal })) {
-          if (list.stale !== (listener.list?.stale ?? false)) logStaleChange(log, service, list.stale)
-          listener.replace(list)
+          if (list.stale !== (listener.instanceList?.stale ?? false)) logStaleChange(log, service, list.stale)
+          listener.setInstances(list)
           if (!list.stale) cache?.set(service, list)
           failures = 1
         }
         return
       } catch (error) {
         log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
-        if (listener.list !== undefined) listener.list = { ...listener.list, stale: true }
+        if (listener.instanceList !== undefined) listener.instanceList = { ...listener.instanceList, stale: true }
       }
       await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)
     }

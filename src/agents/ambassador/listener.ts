@@ -9,11 +9,11 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { InstanceList } from '../../catalog/discover.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
-import { type Backend, Pool } from './pool.ts'
+import { type Backend, BackendPool } from './pool.ts'
 import { connectTo, Relay, resetSocket } from './relay.ts'
-import { AmbassadorError, type ListenerSettings, type ServingSettings } from './settings.ts'
+import { AmbassadorError, type ForwardingSettings, type ListenerSettings } from './settings.ts'
 
-/** Counters of a listener since it was opened. */
+/** Counters of a listener since it was opened. The field names appear in `/status`. */
 export interface ListenerCounts {
   accepted: number
   /** Connections closed at once because the connection limit was reached. */
@@ -31,7 +31,7 @@ export interface ListenerCounts {
 
 export class Listener {
   readonly settings: ListenerSettings
-  readonly pool: Pool
+  readonly pool: BackendPool
   readonly counts: ListenerCounts = {
     accepted: 0,
     refused: 0,
@@ -41,25 +41,25 @@ export class Listener {
     bytesUp: 0,
     bytesDown: 0,
   }
-  /** Undefined until the store was read. */
-  list: InstanceList | undefined
-  readonly #serving: ServingSettings
+  /** Undefined until the store has been read. */
+  instanceList: InstanceList | undefined
+  readonly #forwarding: ForwardingSettings
   readonly #log: AgentLog
   readonly #server: Server
   readonly #consumers = new Set<Socket>()
   readonly #relays = new Map<Relay, Backend>()
-  readonly #drains = new Map<Backend, NodeJS.Timeout>()
+  readonly #drainTimers = new Map<Backend, NodeJS.Timeout>()
   /** Wake-up callbacks of connections that are waiting for an available instance. */
-  readonly #waiting = new Set<() => void>()
+  readonly #waiters = new Set<() => void>()
   #onLastClose: (() => void) | undefined
 
-  constructor(settings: ListenerSettings, serving: ServingSettings, log: AgentLog) {
+  constructor(settings: ListenerSettings, forwarding: ForwardingSettings, log: AgentLog) {
     this.settings = settings
-    this.#serving = serving
+    this.#forwarding = forwarding
     this.#log = log
-    this.pool = new Pool(serving.balance, serving.restMsMax)
+    this.pool = new BackendPool(forwarding.balance, forwarding.backoffMsMax)
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true, keepAlive: true })
-    this.#server.maxConnections = serving.connectionsMax
+    this.#server.maxConnections = forwarding.connectionsMax
     this.#server.on('connection', (consumer) => this.#accept(consumer))
     this.#server.on('drop', () => {
       this.counts.refused += 1
@@ -93,25 +93,25 @@ export class Listener {
     return this.#consumers.size
   }
 
-  get waiting(): number {
-    return this.#waiting.size
+  get waitingConnections(): number {
+    return this.#waiters.size
   }
 
   /** Replaces the instance list. New instances are used at once, and removed ones start to drain. */
-  replace(list: InstanceList): void {
-    this.list = list
-    this.pool.replace(list.instances)
+  setInstances(instanceList: InstanceList): void {
+    this.instanceList = instanceList
+    this.pool.replace(instanceList.instances)
     const backends = new Set(this.pool.backends)
-    for (const [backend, timer] of this.#drains) {
+    for (const [backend, timer] of this.#drainTimers) {
       if (backends.has(backend) && !backend.isListed) continue
       clearTimeout(timer)
-      this.#drains.delete(backend)
+      this.#drainTimers.delete(backend)
     }
     for (const backend of backends) {
-      if (backend.isListed || this.#drains.has(backend)) continue
-      this.#drains.set(
+      if (backend.isListed || this.#drainTimers.has(backend)) continue
+      this.#drainTimers.set(
         backend,
-        setTimeout(() => this.#resetConnectionsTo(backend), this.#serving.drainMs),
+        setTimeout(() => this.#resetConnectionsTo(backend), this.#forwarding.drainMs),
       )
     }
     this.#wakeWaiters()
@@ -120,15 +120,15 @@ export class Listener {
   /** Stops accepting connections, and resolves when all have ended. Connections still open after `graceMs` are reset. */
   async close(graceMs: number): Promise<void> {
     const closed = new Promise<void>((done) => this.#server.close(() => done()))
-    const timer = setTimeout(() => this.reset(), graceMs)
+    const timer = setTimeout(() => this.resetConnections(), graceMs)
     await Promise.all([closed, this.#untilNoConnections()])
     clearTimeout(timer)
-    for (const drain of this.#drains.values()) clearTimeout(drain)
-    this.#drains.clear()
+    for (const drain of this.#drainTimers.values()) clearTimeout(drain)
+    this.#drainTimers.clear()
   }
 
   /** Resets all connections. */
-  reset(): void {
+  resetConnections(): void {
     for (const relay of this.#relays.keys()) relay.reset()
     for (const consumer of this.#consumers) resetSocket(consumer)
   }
@@ -147,10 +147,10 @@ export class Listener {
   }
 
   async #serve(consumer: Socket, consumerClosed: AbortSignal): Promise<void> {
-    const deadlineMs = performance.now() + this.#serving.waitMs
+    const deadlineMs = performance.now() + this.#forwarding.waitMs
     const tried = new Set<Backend>()
     while (!consumerClosed.aborted) {
-      const backend = this.pool.choose(performance.now(), tried, this.#serving.connectMs)
+      const backend = this.pool.choose(performance.now(), tried, this.#forwarding.connectMs)
       if (backend === undefined) {
         if (!(await this.#waitForBackend(deadlineMs, consumerClosed))) {
           this.#abandon(consumer, consumerClosed)
@@ -171,10 +171,10 @@ export class Listener {
 
   /** Returns true when the connection has ended, or false if the instance did not accept it and another can be tried. */
   async #relay(consumer: Socket, backend: Backend, consumerClosed: AbortSignal): Promise<boolean> {
-    const failuresBefore = backend.failuresInRow
+    const failuresBefore = backend.consecutiveFailures
     let instance: Socket
     try {
-      instance = await connectTo(backend.instance, this.#serving.connectMs, consumerClosed)
+      instance = await connectTo(backend.instance, this.#forwarding.connectMs, consumerClosed)
     } catch (error) {
       if (!consumerClosed.aborted) this.#onConnectFailure(backend, failuresBefore, error)
       return consumerClosed.aborted
@@ -214,19 +214,19 @@ export class Listener {
     await new Promise<void>((done) => {
       const wake = (): void => {
         clearTimeout(timer)
-        this.#waiting.delete(wake)
+        this.#waiters.delete(wake)
         consumerClosed.removeEventListener('abort', wake)
         done()
       }
       const timer = setTimeout(wake, untilMs - nowMs)
-      this.#waiting.add(wake)
+      this.#waiters.add(wake)
       consumerClosed.addEventListener('abort', wake, { once: true })
     })
     return true
   }
 
   #wakeWaiters(): void {
-    for (const wake of [...this.#waiting]) wake()
+    for (const wake of [...this.#waiters]) wake()
   }
 
   #resetConnectionsTo(backend: Backend): void {
@@ -235,7 +235,7 @@ export class Listener {
       this.counts.cut += 1
       relay.reset()
     }
-    this.#drains.delete(backend)
+    this.#drainTimers.delete(backend)
   }
 
   #untilNoConnections(): Promise<void> {

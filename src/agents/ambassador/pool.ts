@@ -7,7 +7,7 @@ import assert from 'node:assert'
 import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { backoffMs } from '../../platform/backoff.ts'
-import type { Balance } from './settings.ts'
+import type { BalanceAlgorithm } from './settings.ts'
 
 /** One instance at one address. The object is kept for as long as the instance is listed or has connections. */
 export interface Backend {
@@ -17,27 +17,27 @@ export interface Backend {
   /** The instance is in the current list, so it can get new connections. */
   isListed: boolean
   /** Open connections, including those that are still connecting. */
-  active: number
+  activeConnections: number
   /** Total connections accepted. */
-  taken: number
+  acceptedCount: number
   /** Total failures. */
-  failed: number
-  failuresInRow: number
+  failureCount: number
+  consecutiveFailures: number
   /** The backend is skipped until this time. */
   backoffUntilMs: number
   /** The current weight in smooth weighted round robin. The backend with the highest value is next. */
-  credit: number
+  currentWeight: number
   /** The sequence number of the last `choose` call that picked this backend. */
-  chosenAt: number
+  lastChoiceNumber: number
 }
 
-export class Pool {
-  readonly #balance: Balance
+export class BackendPool {
+  readonly #balance: BalanceAlgorithm
   readonly #backoffMsMax: number
   readonly #backends = new Map<string, Backend>()
-  #choices = 0
+  #choiceCount = 0
 
-  constructor(balance: Balance, backoffMsMax: number) {
+  constructor(balance: BalanceAlgorithm, backoffMsMax: number) {
     this.#balance = balance
     this.#backoffMsMax = backoffMsMax
   }
@@ -63,8 +63,8 @@ export class Pool {
     }
     const total = instances.reduce((sum, { weight }) => sum + weight, 0)
     for (const backend of this.#backends.values()) {
-      // Clamp the credit. Otherwise credit built up next to a huge weight would skew the rotation long after that weight is gone.
-      backend.credit = Math.max(-total, Math.min(total, backend.credit))
+      // Clamp the current weight. Otherwise a value built up next to a huge weight would skew the rotation long after that weight is gone.
+      backend.currentWeight = Math.max(-total, Math.min(total, backend.currentWeight))
       this.#removeIfUnused(backend)
     }
   }
@@ -76,13 +76,14 @@ export class Pool {
   choose(nowMs: number, tried: ReadonlySet<Backend>, probeMs: number): Backend | undefined {
     const untried = [...this.#backends.values()].filter((backend) => backend.isListed && !tried.has(backend))
     const available = untried.filter(({ backoffUntilMs }) => backoffUntilMs <= nowMs)
-    const chosen = available.length > 0 ? this.#next(withLowestPriorityNumber(available)) : earliestRetry(untried)
+    const chosen =
+      available.length > 0 ? this.#pickByBalance(withLowestPriorityNumber(available)) : earliestRetry(untried)
     if (chosen === undefined) return undefined
-    this.#choices += 1
-    chosen.chosenAt = this.#choices
-    chosen.active += 1
+    this.#choiceCount += 1
+    chosen.lastChoiceNumber = this.#choiceCount
+    chosen.activeConnections += 1
     // A backend that has failed is probed by one connection at a time.
-    if (chosen.failuresInRow > 0) chosen.backoffUntilMs = Math.max(chosen.backoffUntilMs, nowMs + probeMs)
+    if (chosen.consecutiveFailures > 0) chosen.backoffUntilMs = Math.max(chosen.backoffUntilMs, nowMs + probeMs)
     return chosen
   }
 
@@ -93,8 +94,8 @@ export class Pool {
 
   /** Records that the backend accepted a connection. */
   recordSuccess(backend: Backend): void {
-    backend.taken += 1
-    backend.failuresInRow = 0
+    backend.acceptedCount += 1
+    backend.consecutiveFailures = 0
     backend.backoffUntilMs = 0
   }
 
@@ -104,23 +105,23 @@ export class Pool {
    * them.
    */
   recordFailure(backend: Backend, nowMs: number, failuresBefore: number): void {
-    backend.failed += 1
-    backend.failuresInRow = Math.max(failuresBefore, backend.failuresInRow) + 1
-    backend.backoffUntilMs = nowMs + backoffMs(backend.failuresInRow, this.#backoffMsMax)
+    backend.failureCount += 1
+    backend.consecutiveFailures = Math.max(failuresBefore, backend.consecutiveFailures) + 1
+    backend.backoffUntilMs = nowMs + backoffMs(backend.consecutiveFailures, this.#backoffMsMax)
   }
 
   /** Records that a connection to the backend has ended. */
   release(backend: Backend): void {
-    assert(backend.active > 0, 'a connection ended twice')
-    backend.active -= 1
+    assert(backend.activeConnections > 0, 'a connection ended twice')
+    backend.activeConnections -= 1
     this.#removeIfUnused(backend)
   }
 
   #removeIfUnused(backend: Backend): void {
-    if (!backend.isListed && backend.active === 0) this.#backends.delete(`${backend.id} ${backend.address}`)
+    if (!backend.isListed && backend.activeConnections === 0) this.#backends.delete(`${backend.id} ${backend.address}`)
   }
 
-  #next(candidates: readonly Backend[]): Backend | undefined {
+  #pickByBalance(candidates: readonly Backend[]): Backend | undefined {
     return this.#balance === 'least' ? leastConnections(candidates) : weightedRoundRobin(candidates)
   }
 }
@@ -131,13 +132,13 @@ function newBackend(instance: ServiceInstance, address: string): Backend {
     address,
     instance,
     isListed: true,
-    active: 0,
-    taken: 0,
-    failed: 0,
-    failuresInRow: 0,
+    activeConnections: 0,
+    acceptedCount: 0,
+    failureCount: 0,
+    consecutiveFailures: 0,
     backoffUntilMs: 0,
-    credit: 0,
-    chosenAt: 0,
+    currentWeight: 0,
+    lastChoiceNumber: 0,
   }
 }
 
@@ -153,24 +154,24 @@ function earliestRetry(backends: readonly Backend[]): Backend | undefined {
   )
 }
 
-/** Smooth weighted round robin: each candidate's credit grows by its weight, and the total weight is subtracted from the winner's. */
+/** Smooth weighted round robin: each candidate's current weight grows by its weight, and the total weight is subtracted from the winner's. */
 function weightedRoundRobin(candidates: readonly Backend[]): Backend | undefined {
   let total = 0
   let best: Backend | undefined
   for (const candidate of candidates) {
-    candidate.credit += candidate.instance.weight
+    candidate.currentWeight += candidate.instance.weight
     total += candidate.instance.weight
-    if (best === undefined || candidate.credit > best.credit) best = candidate
+    if (best === undefined || candidate.currentWeight > best.currentWeight) best = candidate
   }
-  if (best !== undefined) best.credit -= total
+  if (best !== undefined) best.currentWeight -= total
   return best
 }
 
 function leastConnections(candidates: readonly Backend[]): Backend | undefined {
-  const load = ({ active, instance }: Backend): number => active / instance.weight
+  const load = ({ activeConnections, instance }: Backend): number => activeConnections / instance.weight
   return candidates.reduce<Backend | undefined>((best, each) => {
     if (best === undefined) return each
     const difference = load(each) - load(best)
-    return difference < 0 || (difference === 0 && each.chosenAt < best.chosenAt) ? each : best
+    return difference < 0 || (difference === 0 && each.lastChoiceNumber < best.lastChoiceNumber) ? each : best
   }, undefined)
 }

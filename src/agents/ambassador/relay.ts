@@ -1,5 +1,5 @@
 /**
- * Connects to an instance and pipes a consumer's connection to it in both directions, with backpressure.
+ * Connects to an instance and pipes the connection of a consumer (a client of the service) to it in both directions, with backpressure.
  *
  * Half-closes and resets are passed on unchanged.
  */
@@ -65,7 +65,7 @@ export class Relay {
   readonly ended: Promise<RelayEnd>
   readonly #consumer: Socket
   readonly #instance: Socket
-  readonly #end: (end: RelayEnd) => void
+  readonly #resolveEnded: (end: RelayEnd) => void
   readonly #listeners: readonly [Socket, string, (error: Error) => void][]
   #openSockets = 2
 
@@ -75,7 +75,7 @@ export class Relay {
     this.#instance = instance
     const { promise, resolve } = Promise.withResolvers<RelayEnd>()
     this.ended = promise
-    this.#end = resolve
+    this.#resolveEnded = resolve
     const closed = (): void => this.#onClose()
     this.#listeners = [
       [instance, 'error', (error) => this.#onInstanceError(error)],
@@ -117,12 +117,12 @@ export class Relay {
     this.#instance.unpipe(this.#consumer)
     this.#consumer.pause()
     this.#instance.destroy()
-    this.#end({ kind: 'untouched', error })
+    this.#resolveEnded({ kind: 'untouched', error })
   }
 
   #onClose(): void {
     this.#openSockets -= 1
-    if (this.#openSockets === 0) this.#end({ kind: 'closed' })
+    if (this.#openSockets === 0) this.#resolveEnded({ kind: 'closed' })
     // One side is gone. If the other side has not been sent a FIN, reset it.
     else if (this.#instance.destroyed && !this.#consumer.writableEnded) resetSocket(this.#consumer)
     else if (this.#consumer.destroyed && !this.#instance.writableEnded) resetSocket(this.#instance)

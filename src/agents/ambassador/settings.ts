@@ -30,11 +30,11 @@ export interface ListenerSettings {
 }
 
 /** The load-balancing algorithm: weighted round robin, or least connections. */
-export type Balance = 'round-robin' | 'least'
+export type BalanceAlgorithm = 'round-robin' | 'least'
 
-export interface ServingOptions {
+export interface ForwardingOptions {
   /** `round-robin` by default. */
-  readonly balance?: Balance | undefined
+  readonly balance?: BalanceAlgorithm | undefined
   /** The timeout for connecting to one instance. Default: 2 s. */
   readonly connectMs?: number | undefined
   /** How long a connection waits if no instance accepts it. Default: 3 s. */
@@ -42,25 +42,25 @@ export interface ServingOptions {
   /** How long connections stay open after their instance has left the list. Default: 1 min. 0 resets them at once. */
   readonly drainMs?: number | undefined
   /** The longest backoff for a failing instance. Default: 10 s. */
-  readonly restMsMax?: number | undefined
+  readonly backoffMsMax?: number | undefined
   /** The connection limit of one listener. Further connections are closed at once. Default: 4,096. */
   readonly connectionsMax?: number | undefined
 }
 
-export type ServingSettings = { readonly [Key in keyof ServingOptions]-?: NonNullable<ServingOptions[Key]> }
+export type ForwardingSettings = { readonly [Key in keyof ForwardingOptions]-?: NonNullable<ForwardingOptions[Key]> }
 
 const LISTENERS_MAX = 100
 const DAY_MS = 86_400_000
 const LISTEN_HOST_DEFAULT = '127.0.0.1'
 
 /** @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS` */
-export function resolveServing(options: ServingOptions): ServingSettings {
+export function resolveForwardingOptions(options: ForwardingOptions): ForwardingSettings {
   return {
     balance: options.balance ?? 'round-robin',
     connectMs: requireInRange('the time to connect', options.connectMs ?? 2_000, 1, DAY_MS),
     waitMs: requireInRange('the time to wait', options.waitMs ?? 3_000, 0, DAY_MS),
     drainMs: requireInRange('the time to drain', options.drainMs ?? 60_000, 0, DAY_MS),
-    restMsMax: requireInRange('the longest rest', options.restMsMax ?? 10_000, 1, DAY_MS),
+    backoffMsMax: requireInRange('the longest rest', options.backoffMsMax ?? 10_000, 1, DAY_MS),
     connectionsMax: requireInRange('the number of connections', options.connectionsMax ?? 4_096, 1, 1_000_000),
   }
 }
@@ -75,7 +75,7 @@ export function parseListeners(args: readonly string[], lookup: LookOptions): re
     if (at < 1) throw badSettingsError(`"${arg}" is not NAME=ADDRESS: for one service alone, add --listen`)
     const service = arg.slice(0, at)
     resolveLookup(service, lookup)
-    return { service, listen: parseListen(arg.slice(at + 1)) }
+    return { service, listen: parseListenAddress(arg.slice(at + 1)) }
   })
   if (listeners.length === 0) throw badSettingsError('no service given: expected NAME with --listen, or NAME=ADDRESS')
   if (listeners.length > LISTENERS_MAX)
@@ -84,7 +84,7 @@ export function parseListeners(args: readonly string[], lookup: LookOptions): re
 }
 
 /** Reads `HOST:PORT`, or `:PORT` and `PORT` for loopback. @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS` */
-export function parseListen(text: string): ListenAddress {
+export function parseListenAddress(text: string): ListenAddress {
   const [, v6, name, digits] = /^(?:(?:\[([0-9A-Fa-f:.%\w]+)\]|([^\s:[\]/]+))?:)?(\d{1,5})$/.exec(text) ?? []
   const port = Number(digits)
   if (digits === undefined || port > 65_535) throw badSettingsError(`"${text}" is not an address: expected HOST:PORT`)

@@ -9,8 +9,8 @@ import type { Backend } from './pool.ts'
 import { AmbassadorError, type ListenAddress } from './settings.ts'
 
 /** @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN` */
-export function serveAmbassadorStatus(at: ListenAddress, { listeners }: Ambassador): Promise<StatusServer> {
-  return serveStatus(at, {
+export function serveAmbassadorStatus(listenAddress: ListenAddress, { listeners }: Ambassador): Promise<StatusServer> {
+  return serveStatus(listenAddress, {
     status: () => indentedJson({ services: listeners.map(statusOf) }),
     health() {
       // A stale list still counts as healthy. An empty list does not.
@@ -33,26 +33,29 @@ function listedBackends(listener: Listener): readonly Backend[] {
   return [...listener.pool.backends].filter(({ isListed }) => isListed)
 }
 
-/** Describes a listener for `/status`. `known` is true once the store has been read. `restsMs` is the remaining backoff. */
+/**
+ * Describes a listener for `/status`. `known` is true once the store has been read. For each instance, `taken` counts the accepted
+ * connections, and `restsMs` is the remaining backoff.
+ */
 function statusOf(listener: Listener): object {
-  const { list, settings, counts, connections, waiting, address } = listener
+  const { instanceList, settings, counts, connections, waitingConnections, address } = listener
   const nowMs = performance.now()
   return {
     service: settings.service,
     listen: formatAddress({ host: address.address, port: address.port }),
-    known: list !== undefined,
-    stale: list?.stale ?? false,
-    index: list?.index ?? 0,
+    known: instanceList !== undefined,
+    stale: instanceList?.stale ?? false,
+    index: instanceList?.index ?? 0,
     connections,
-    waiting,
+    waiting: waitingConnections,
     ...counts,
     instances: [...listener.pool.backends].map((backend) => ({
       id: backend.id,
       address: backend.address,
       listed: backend.isListed,
-      connections: backend.active,
-      taken: backend.taken,
-      failed: backend.failed,
+      connections: backend.activeConnections,
+      taken: backend.acceptedCount,
+      failed: backend.failureCount,
       restsMs: Math.max(0, Math.round(backend.backoffUntilMs - nowMs)),
     })),
   }
@@ -62,9 +65,9 @@ type ListenerMetric = readonly [name: string, help: string, of: (listener: Liste
 
 const METRICS: readonly ListenerMetric[] = [
   ['instances', 'Instances to which new connections may go.', (listener) => listedBackends(listener).length],
-  ['stale', '1 when no server of the store answers.', ({ list }) => Number(list?.stale ?? true)],
+  ['stale', '1 when no server of the store answers.', ({ instanceList }) => Number(instanceList?.stale ?? true)],
   ['connections', 'Connections that are open.', ({ connections }) => connections],
-  ['waiting_connections', 'Connections that wait for an instance.', ({ waiting }) => waiting],
+  ['waiting_connections', 'Connections that wait for an instance.', ({ waitingConnections }) => waitingConnections],
   ['accepted_total', 'Connections.', ({ counts }) => counts.accepted],
   ['refused_total', 'Connections closed at once: there were too many.', ({ counts }) => counts.refused],
   ['abandoned_total', 'Connections reset because no instance accepted them.', ({ counts }) => counts.abandoned],

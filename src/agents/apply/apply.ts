@@ -1,5 +1,6 @@
 /**
- * Writes a plan as one transaction, unless the prefix has changed since it was compared.
+ * Writes a plan as one transaction, unless the prefix has changed since it was compared. The transaction includes the shapes: hidden keys
+ * that record the lists, order and types of a document.
  *
  * If the response is lost, the transaction is sent again, and the history shows whether it was applied. That is safe, because its condition
  * holds at most once.
@@ -19,12 +20,12 @@ import type { DesiredKeys } from './source.ts'
 
 /** After this many attempts with an unknown outcome, the last error is thrown. */
 const ATTEMPTS_MAX = 5
-const PAUSE_MS = { min: 200, max: 2_000 } as const
+const BACKOFF_MS = { min: 200, max: 2_000 } as const
 
 type ApplyClient = Pick<Keys, 'get' | 'txn' | 'history'>
 
 export interface Comparison {
-  readonly wanted: DesiredKeys
+  readonly desired: DesiredKeys
   readonly stored: StoredDocument
   readonly prune: boolean
   readonly plan: ApplyPlan
@@ -48,12 +49,12 @@ export async function compare(client: ApplyClient, desired: DesiredKeys, prune: 
     mayHaveShape: (directory) => prune || desired.keys.has(directory),
   })
   requireDirectory(desired.prefix, stored)
-  return { wanted: desired, stored, prune, plan: planApply(desired, stored, prune) }
+  return { desired, stored, prune, plan: planApply(desired, stored, prune) }
 }
 
 /** @throws ConfigError */
-export function requireDirectory(prefix: string, { top }: StoredDocument): void {
-  if (top !== undefined && top.dir !== true)
+export function requireDirectory(prefix: string, { root }: StoredDocument): void {
+  if (root !== undefined && root.dir !== true)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${prefix} is a value, and a prefix has to be a directory`)
 }
 
@@ -69,7 +70,7 @@ export async function apply(
   note: string,
   warn?: (message: string) => void,
 ): Promise<AppliedTxn | undefined> {
-  const { wanted: desired, plan } = comparison
+  const { desired, plan } = comparison
   if (plan.changes.length > TRANSACTION_LIMITS.changesMax) {
     const problem = `${plan.changes.length} changes are more than the ${TRANSACTION_LIMITS.changesMax} of one transaction`
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; apply it in parts, or use muster import`)
@@ -79,27 +80,31 @@ export async function apply(
   } catch (error) {
     const isRefusal = error instanceof ApiError && error.definite && [400, 401, 413].includes(error.status)
     if (!isRefusal || plan.shapeChanges.length === 0) throw error
-    const inside = plan.shapeChanges.filter(({ key }) => isWithin(desired.prefix, key))
-    const shapeChanges = inside.length < plan.shapeChanges.length ? inside : []
+    const insidePrefix = plan.shapeChanges.filter(({ key }) => isWithin(desired.prefix, key))
+    const shapeChanges = insidePrefix.length < plan.shapeChanges.length ? insidePrefix : []
     if (plan.changes.length + shapeChanges.length === 0 && !plan.lacksOnlyShape) throw error
     const applied = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
-    const left = plan.shapeChanges.filter((change) => !shapeChanges.includes(change)).map(({ key }) => parentOf(key))
-    warn?.(`the keys are written, but the lists, order and types of ${left.join(', ')} are not: ${error.message}`)
+    const skippedDirs = plan.shapeChanges
+      .filter((change) => !shapeChanges.includes(change))
+      .map(({ key }) => parentOf(key))
+    warn?.(
+      `the keys are written, but the lists, order and types of ${skippedDirs.join(', ')} are not: ${error.message}`,
+    )
     return applied
   }
 }
 
 async function commit(client: ApplyClient, comparison: Comparison, note: string): Promise<AppliedTxn | undefined> {
-  const { wanted: desired, stored, prune, plan } = comparison
-  const own = conditionsOf(comparison)
-  const guards = comparison.guards?.slice(0, Math.max(0, TRANSACTION_LIMITS.unchangedMax - own.length)) ?? []
-  const conditions = [...guards, ...own]
+  const { desired, stored, prune, plan } = comparison
+  const planConditions = conditionsOf(comparison)
+  const guards = comparison.guards?.slice(0, Math.max(0, TRANSACTION_LIMITS.unchangedMax - planConditions.length)) ?? []
+  const conditions = [...guards, ...planConditions]
   for (const { key } of plan.shapeChanges) {
     const prevIndex = stored.shapeIndexes.get(parentOf(key))
     conditions.push(prevIndex === undefined ? { key, prevExist: false } : { key, prevIndex })
   }
   const capacity = TRANSACTION_LIMITS.changesMax - plan.changes.length - plan.shapeChanges.length
-  let emptied = plan.emptied.slice(0, Math.max(0, capacity))
+  let emptied = plan.emptiedDirs.slice(0, Math.max(0, capacity))
   for (let lostResponses = 0; ; ) {
     // Shapes come last: the history shows one only if it is the first change of its transaction.
     const changes = [
@@ -126,13 +131,13 @@ async function commit(client: ApplyClient, comparison: Comparison, note: string)
           `somebody has changed ${desired.prefix} since it was compared. ${outcome}`,
         )
       }
-      const occupied =
+      const nonEmptyDir =
         error instanceof TxnError && error.code === ErrorCode.directoryNotEmpty
           ? emptied[error.position - plan.changes.length]
           : undefined
-      if (occupied !== undefined) emptied = emptied.filter((key) => !`${occupied}/`.startsWith(`${key}/`))
+      if (nonEmptyDir !== undefined) emptied = emptied.filter((key) => !`${nonEmptyDir}/`.startsWith(`${key}/`))
       else if (error.definite || ++lostResponses === ATTEMPTS_MAX) throw error
-      else await pause(backoffMs(lostResponses, PAUSE_MS.max, PAUSE_MS.min))
+      else await pause(backoffMs(lostResponses, BACKOFF_MS.max, BACKOFF_MS.min))
     }
   }
 }
@@ -152,12 +157,12 @@ async function findAppliedTxn(
 }
 
 /** Some key below the root is always being written. So for the prefix `/`, only the top-level keys that the plan touches are guarded. */
-function conditionsOf({ wanted: desired, stored, plan }: Comparison): readonly TxnCondition[] {
+function conditionsOf({ desired, stored, plan }: Comparison): readonly TxnCondition[] {
   const unchanged = (key: string, exists: boolean): TxnCondition =>
     exists ? { key, unchangedSince: stored.index } : { key, prevExist: false }
-  const tops = new Set(plan.changes.map(({ key }) => `/${key.split('/')[1]}`))
-  const existing = [...tops].filter((key) => stored.keys.has(key))
+  const topLevelKeys = new Set(plan.changes.map(({ key }) => `/${key.split('/')[1]}`))
+  const existing = [...topLevelKeys].filter((key) => stored.keys.has(key))
   if (desired.prefix !== '/' || existing.length > TRANSACTION_LIMITS.unchangedMax)
-    return [unchanged(desired.prefix, stored.top !== undefined)]
-  return [...tops].map((key) => unchanged(key, stored.keys.has(key)))
+    return [unchanged(desired.prefix, stored.root !== undefined)]
+  return [...topLevelKeys].map((key) => unchanged(key, stored.keys.has(key)))
 }

@@ -5,7 +5,7 @@
  * becomes `~1`, as in a JSON pointer, and `~` is appended until the key is free.
  */
 import { DEPTH_MAX, type DocumentNode, isCollection, joinKey } from '../../document/node.ts'
-import { isKey } from '../../document/shape.ts'
+import { isValidRelativeKey } from '../../document/shape.ts'
 import type { KeyEntry } from './entries.ts'
 import { checkNameLength, KEYS_MAX, PATH_CHARS_MAX, tooDeepError, tooManyError } from './limits.ts'
 
@@ -16,7 +16,7 @@ export function assignKeys(
 ): { document: DocumentNode; keys: ReadonlyMap<string, KeyEntry> } {
   const keys = new Map<string, KeyEntry>()
   /** The paths of values and lists, below which nothing else may be placed. The directory of a map can be shared. */
-  const closed = new Set<string>()
+  const closedPaths = new Set<string>()
   let chars = 0
 
   const claim = (directory: string, key: string, node: DocumentNode): boolean => {
@@ -28,10 +28,15 @@ export function assignKeys(
     if (chars > PATH_CHARS_MAX) throw tooManyError(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
     const path = ancestry.at(-1) as string
     checkNameLength(path, undefined)
-    if (!isKey(key) || ancestry.some((one) => closed.has(one)) || (node.type !== 'map' && keys.has(path))) return false
+    if (
+      !isValidRelativeKey(key) ||
+      ancestry.some((one) => closedPaths.has(one)) ||
+      (node.type !== 'map' && keys.has(path))
+    )
+      return false
     for (const one of ancestry) keys.set(one, { value: one === path && !isCollection(node) ? node.text : undefined })
     if (keys.size > KEYS_MAX) throw tooManyError(undefined, KEYS_MAX, 'keys')
-    if (node.type !== 'map') closed.add(path)
+    if (node.type !== 'map') closedPaths.add(path)
     return true
   }
 
@@ -40,8 +45,8 @@ export function assignKeys(
     // Plain and short names get their keys first, so that adding a sibling does not move them.
     for (const [at, child] of [...children.entries()].sort((a, b) => claimOrder(a[1]) - claimOrder(b[1]))) {
       let key = child.name.replace(/^\/|\/$/g, '')
-      for (let mark = ''; !claim(directory, key, child); mark += '~')
-        key = child.name.toWellFormed().replaceAll('/', '~1') + mark
+      for (let suffix = ''; !claim(directory, key, child); suffix += '~')
+        key = child.name.toWellFormed().replaceAll('/', '~1') + suffix
       children[at] = { ...(isCollection(child) ? assignChildren(child, joinKey(directory, key)) : child), key }
     }
     return { ...node, children }
@@ -51,5 +56,5 @@ export function assignKeys(
 }
 
 function claimOrder({ name }: DocumentNode): number {
-  return name.includes('/') || !isKey(name) ? name.length + 1 : 0
+  return name.includes('/') || !isValidRelativeKey(name) ? name.length + 1 : 0
 }

@@ -15,7 +15,7 @@ export interface Dump {
   /** Keyed by the full path in the original store. */
   readonly entries: KeyEntries
   /** The directory that was listed, if the file records it. */
-  readonly top: string | undefined
+  readonly rootDir: string | undefined
 }
 
 /** Returns undefined if the JSON is not a dump. @throws LineError */
@@ -28,7 +28,7 @@ export function readDump(json: unknown): Dump | undefined {
       (typeof item['value'] === 'string' || item['dir'] === true || 'flags' in item)
     if (json.length > 0 && !json.some(isItem)) return undefined
     for (const [at, item] of json.entries()) addItem(entries, item, at)
-    return { entries, top: undefined }
+    return { entries, rootDir: undefined }
   }
   if (!isRecord(json) || json['action'] !== 'get' || !isRecord(json['node'])) return undefined
   const { key = '/', dir, modifiedIndex } = json['node']
@@ -39,7 +39,7 @@ export function readDump(json: unknown): Dump | undefined {
     const { nodes } = node as JsonObject
     if (Array.isArray(nodes)) for (const child of nodes) pending.push(child)
   }
-  return { entries, top: dir === true ? String(key) : undefined }
+  return { entries, rootDir: dir === true ? String(key) : undefined }
 }
 
 function addItem(entries: KeyEntries, item: unknown, at: number): void {
@@ -89,8 +89,9 @@ export function mayBeFromConsole(json: JsonObject): boolean {
 }
 
 /**
- * A DNS record also has a value and a TTL, and a wrong guess must never make a setting expire. So a console export needs another sign: a
- * shape, an empty directory, or a name that is a path in a file with exactly the console's formatting.
+ * An ordinary setting, such as a DNS record, may also have a `value` and a `ttl`, and a wrong guess must never make it expire. So a console
+ * export needs another sign: a shape (the hidden key that records a document's lists, order and types), an empty directory, or a name that
+ * is a path in a file with exactly the console's formatting.
  */
 export function isFromConsole(json: JsonObject, text: string): boolean {
   if (hasShape(json) || Object.entries(json).some(([name, value]) => value === null && /^[^/].*\/$/s.test(name)))

@@ -14,7 +14,7 @@ export interface KeyEntry {
 
 export class KeyEntries {
   /** Keyed by path, with a leading slash. Each directory comes before its contents. */
-  readonly all = new Map<string, KeyEntry>()
+  readonly byPath = new Map<string, KeyEntry>()
   readonly #budget = new DocumentBudget()
   #pathChars = 0
 
@@ -32,16 +32,16 @@ export class KeyEntries {
   }
 
   #put(path: string, entry: KeyEntry, depth: number): void {
-    const before = this.all.get(path)
-    if (before === undefined) {
-      this.#budget.spend(undefined, depth, entry.value)
+    const existing = this.byPath.get(path)
+    if (existing === undefined) {
+      this.#budget.countNode(undefined, depth, entry.value)
       this.#pathChars += path.length
       if (this.#pathChars > PATH_CHARS_MAX)
         throw tooManyError(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
-      this.all.set(path, entry)
-    } else if (before.value !== undefined || entry.value !== undefined) {
+      this.byPath.set(path, entry)
+    } else if (existing.value !== undefined || entry.value !== undefined) {
       const problem =
-        before.value === undefined || entry.value === undefined ? 'is both a value and a directory' : 'is there twice'
+        existing.value === undefined || entry.value === undefined ? 'is both a value and a directory' : 'is there twice'
       throw new LineError(undefined, `"${path.slice(1)}" ${problem}`)
     }
   }

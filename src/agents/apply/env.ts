@@ -7,7 +7,7 @@
 import { parse } from 'dotenv'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import { LineError } from './errors.ts'
-import { addUniqueName, countOf, DocumentBudget, ESCAPES_MAX, tooManyError } from './limits.ts'
+import { addUniqueName, countOccurrences, DocumentBudget, ESCAPES_MAX, tooManyError } from './limits.ts'
 import { parseShellWord } from './shell-word.ts'
 import { replaceEscapes } from './string-builder.ts'
 
@@ -28,22 +28,22 @@ const AMBIGUOUS =
 
 /** `${NAME}` is not expanded. `warn` is called for such values, which a real shell parses differently. @throws LineError */
 export function readEnv(text: string, dialect: EnvDialect, warn?: (message: string) => void): DocumentNode {
-  if (countOf('\\', text) > ESCAPES_MAX) throw tooManyError(undefined, ESCAPES_MAX, 'escapes')
+  if (countOccurrences('\\', text) > ESCAPES_MAX) throw tooManyError(undefined, ESCAPES_MAX, 'escapes')
   const budget = new DocumentBudget()
   const seen = new Map<string, number>()
   const assignments: Assignment[] = []
   for (const assignment of assignmentsOf(text, dialect)) {
     addUniqueName(seen, assignment.name, assignment.line)
-    budget.spend(assignment.line, 1, assignment.shellValue)
+    budget.countNode(assignment.line, 1, assignment.shellValue)
     assignments.push(assignment)
   }
   // Run dotenv only now that the file is known to be within the limits.
-  const whole = new Map(Object.entries(dialect === 'shell' ? {} : parseWithDotenv(text)))
+  const wholeFileValues = new Map(Object.entries(dialect === 'shell' ? {} : parseWithDotenv(text)))
   const children = assignments.map(({ line, name, raw, shellValue }) => {
     if (dialect === 'shell') return scalar(name, 'text', shellValue)
     // Parse the value separately, because dotenv does not accept a name such as `db/host`.
     const value = parseWithDotenv(`VALUE=${raw}`)['VALUE'] ?? ''
-    if (value !== (whole.get(name) ?? value))
+    if (value !== (wholeFileValues.get(name) ?? value))
       throw new LineError(line, 'it is not clear where this value ends; check its quotes')
     if (dialect === 'env' && value !== shellValue) throw new LineError(line, AMBIGUOUS)
     return scalar(name, 'text', value)
@@ -77,15 +77,15 @@ interface Assignment {
 
 function* assignmentsOf(text: string, dialect: EnvDialect): Generator<Assignment, void, void> {
   const lines = text.split('\n')
-  const ends: number[] = []
-  for (const { length } of lines) ends.push((ends.at(-1) ?? -1) + 1 + length)
+  const lineEnds: number[] = []
+  for (const { length } of lines) lineEnds.push((lineEnds.at(-1) ?? -1) + 1 + length)
   let readChars = 0
   for (let at = 0; at < lines.length; at += 1) {
     const line = at + 1
     if (BLANK_OR_COMMENT.test(lines[at] as string)) continue
     const [, beforeColon, name = beforeColon, given] = ASSIGNMENT.exec(lines[at] as string) ?? []
     if (name === undefined || given === undefined) throw new LineError(line, 'expected NAME=VALUE')
-    const word = dialect === 'dotenv' ? undefined : parseShellWord(text, (ends[at] as number) - given.length)
+    const word = dialect === 'dotenv' ? undefined : parseShellWord(text, (lineEnds[at] as number) - given.length)
     readChars += word?.raw.length ?? 0
     if (readChars > PASSES_MAX * text.length)
       throw new LineError(line, 'too many values up to here open a quote and do not close it; put them in quotes')
@@ -94,7 +94,7 @@ function* assignmentsOf(text: string, dialect: EnvDialect): Generator<Assignment
         ? { raw: word.raw, shellValue: word.value }
         : parseLenientValue(lines, at, given, dialect)
     yield { line, name, ...value, realShellValue: word?.value }
-    at += countOf('\n', value.raw)
+    at += countOccurrences('\n', value.raw)
   }
 }
 

@@ -56,7 +56,7 @@ export function readJson(text: string): DocumentNode {
   const tokens = new JsonTokens(text)
   const read = (name: string, token: string, depth: number): DocumentNode => {
     const value: string = token.startsWith('"') ? JSON.parse(token) : token
-    budget.spend(tokens.line, depth, value)
+    budget.countNode(tokens.line, depth, value)
     if (token !== '{' && token !== '[') return scalar(name, typeInYaml(token), value)
     const seen = new Map<string, number>()
     const children: DocumentNode[] = []

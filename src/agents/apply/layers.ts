@@ -44,10 +44,10 @@ function sizeOf({ children }: DocumentNode): number {
 }
 
 function overrideOtherSpellings(merged: DocumentNode, override: DocumentNode, warn: Warn): DocumentNode {
-  const own = new Set<DocumentNode>()
+  const overrideNodes = new Set<DocumentNode>()
   const byVariable = new Map<string, LeafSetting>()
   mapSettings(override, (setting) => {
-    own.add(setting.node)
+    overrideNodes.add(setting.node)
     byVariable.set(variableOf(setting), setting)
     return setting.node
   })
@@ -55,7 +55,7 @@ function overrideOtherSpellings(merged: DocumentNode, override: DocumentNode, wa
     const { node, path, depth } = earlier
     const variable = variableOf(earlier)
     const later = byVariable.get(variable)
-    if (later === undefined || own.has(node) || later.node.text === node.text) return node
+    if (later === undefined || overrideNodes.has(node) || later.node.text === node.text) return node
     // Names at the same depth, such as the hosts `a.b` and `a-b`, may well be different settings.
     const isVariable = [path, later.path].includes(variable)
     if (later.depth === depth && !isVariable) {
@@ -86,6 +86,9 @@ function mapSettings(
 ): DocumentNode {
   if (path.length > PATH_CHARS_MAX) return node
   if (!isCollection(node)) return change({ node, path, depth })
-  const head = depth === 0 ? '' : `${path}/`
-  return { ...node, children: node.children.map((child) => mapSettings(child, change, head + child.name, depth + 1)) }
+  const pathPrefix = depth === 0 ? '' : `${path}/`
+  return {
+    ...node,
+    children: node.children.map((child) => mapSettings(child, change, pathPrefix + child.name, depth + 1)),
+  }
 }

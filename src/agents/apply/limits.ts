@@ -30,7 +30,7 @@ export class DocumentBudget {
   #chars = 0
 
   /** @throws LineError */
-  spend(line: number | undefined, depth: number, text = ''): void {
+  countNode(line: number | undefined, depth: number, text = ''): void {
     this.#keys += Math.min(depth, 1)
     this.#chars += text.length
     if (depth > DEPTH_MAX) throw tooDeepError(line)
@@ -41,9 +41,9 @@ export class DocumentBudget {
   }
 
   /** @throws LineError */
-  spendOn(node: DocumentNode, depth = 0): void {
-    this.spend(undefined, depth, node.text)
-    for (const child of node.children) this.spendOn(child, depth + 1)
+  countTree(node: DocumentNode, depth = 0): void {
+    this.countNode(undefined, depth, node.text)
+    for (const child of node.children) this.countTree(child, depth + 1)
   }
 }
 
@@ -71,7 +71,7 @@ export function addUniqueName(seen: Map<string, number>, name: string, line: num
   seen.set(name, line)
 }
 
-export function countOf(part: string, text: string): number {
+export function countOccurrences(part: string, text: string): number {
   let count = 0
   for (let at = text.indexOf(part); at !== -1; at = text.indexOf(part, at + part.length)) count += 1
   return count

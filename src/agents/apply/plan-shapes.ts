@@ -5,9 +5,9 @@
  */
 import type { TxnChange } from '../../client/keys/changes.ts'
 import type { StoredDocument } from '../../client/keys/document.ts'
-import { assemble } from '../../document/assemble.ts'
+import { assembleDocument } from '../../document/assemble.ts'
 import {
-  byName,
+  childrenByName,
   type DocumentNode,
   isCollection,
   isWithin,
@@ -29,15 +29,15 @@ export interface ShapePlan {
   readonly remarks: ReadonlyMap<string, string>
 }
 
-const TYPE_WORDS: Readonly<Record<string, string>> = { bare: 'unquoted text' }
+const TYPE_LABELS: Readonly<Record<string, string>> = { bare: 'unquoted text' }
 
 /** A value that the file spells as an export would spell it is not a change. For example, JSON has to write YAML's `~` as `null`. */
-export function keepSpellings(desired: DesiredKeys, present: NodesByPath): DesiredKeys {
+export function keepSpellings(desired: DesiredKeys, storedNodes: NodesByPath): DesiredKeys {
   const { prefix, format } = desired
   if (desired.document === undefined) return desired
   const keys = new Map(desired.keys)
   const document = mapTree(desired.document, prefix, (given, path) => {
-    const old = present.get(path)
+    const old = storedNodes.get(path)
     if (old === undefined) return given
     const node = format === 'yaml' || old.name !== given.name ? given : { ...given, isNameBare: old.isNameBare }
     const { type, text } = formatScalar(old, format)
@@ -100,21 +100,24 @@ function shapesAfter({ prefix, document }: DesiredKeys, before: Shapes, { keys, 
 /** Merges the file's shape with the old shape of the keys that the file does not replace. */
 function mergeShapes(old: DocumentNode, given: DocumentNode, directory: string, keys: KeyValues): DocumentNode {
   const known = new Map(walk(old, directory))
-  const own = byName(given)
+  const fileChildren = childrenByName(given)
   // In a flat file, `db/host` refers to `host` inside `db`, if the document has such a node.
   const isPath = (node: DocumentNode, path: string): boolean =>
     !isCollection(node) &&
     node.key.includes('/') &&
     known.get(path)?.name.includes('/') === false &&
-    own.has(node.name) &&
+    fileChildren.has(node.name) &&
     path === joinKey(directory, node.key)
-  const named = mapTree(given, directory, (node, path) => (isPath(node, path) ? undefined : node)) as DocumentNode
-  const claims = new Map(walk(named, directory))
-  const staying = mapTree(old, directory, (node, path) => {
-    const isRenamed = path !== directory && node.children.length === 0 && (claims.get(path) ?? node).name !== node.name
+  const withoutPathNames = mapTree(given, directory, (node, path) =>
+    isPath(node, path) ? undefined : node,
+  ) as DocumentNode
+  const newNodes = new Map(walk(withoutPathNames, directory))
+  const retained = mapTree(old, directory, (node, path) => {
+    const isRenamed =
+      path !== directory && node.children.length === 0 && (newNodes.get(path) ?? node).name !== node.name
     return keys.has(path) && !isRenamed ? node : undefined
   })
-  return mergeOrder(staying, named)
+  return mergeOrder(retained, withoutPathNames)
 }
 
 /**
@@ -123,22 +126,24 @@ function mergeShapes(old: DocumentNode, given: DocumentNode, directory: string, 
  */
 function mergeOrder(old: DocumentNode | undefined, given: DocumentNode): DocumentNode {
   if (old?.type !== 'map' || given.type !== 'map') return given
-  const [before, now] = [byName(old), byName(given)]
-  const own = given.children.map((child) => mergeOrder(before.get(child.name), child)).values()
-  const children = old.children.map((child) => (now.has(child.name) ? (own.next().value as DocumentNode) : child))
-  return { ...given, children: [...children, ...own] }
+  const [before, now] = [childrenByName(old), childrenByName(given)]
+  const fileChildren = given.children.map((child) => mergeOrder(before.get(child.name), child)).values()
+  const children = old.children.map((child) =>
+    now.has(child.name) ? (fileChildren.next().value as DocumentNode) : child,
+  )
+  return { ...given, children: [...children, ...fileChildren] }
 }
 
 /** Compares the documents that the same keys form with the old shapes and with the new ones. */
 function describeShapeChanges(prefix: string, keys: KeyValues, before: Shapes, after: Shapes): Map<string, string> {
   const remarks = new Map<string, string>()
-  const nodesWith = (shapes: Shapes): NodesByPath => new Map(walk(assemble(prefix, keys, shapes), prefix))
+  const nodesWith = (shapes: Shapes): NodesByPath => new Map(walk(assembleDocument(prefix, keys, shapes), prefix))
   const [old, now] = [nodesWith(before), nodesWith(after)]
   const names = ({ children }: DocumentNode): string =>
     JSON.stringify(children.map((one) => [one.name, one.isNameBare]))
   for (const [path, node] of now) {
     const was = old.get(path) ?? node
-    if (was.type !== node.type) remarks.set(path, [was, node].map(({ type }) => TYPE_WORDS[type] ?? type).join(' -> '))
+    if (was.type !== node.type) remarks.set(path, [was, node].map(({ type }) => TYPE_LABELS[type] ?? type).join(' -> '))
     else if (names(was) !== names(node)) remarks.set(path, 'the order or the spelling of its names')
   }
   return remarks

@@ -1,5 +1,6 @@
 /**
- * Computes the difference between a file and the store, as the ordered changes of one transaction.
+ * Computes the difference between a file and the store, as the ordered changes of one transaction. `plan-shapes.ts` plans the changes to
+ * shapes: the hidden keys that record the lists, order and types of a document.
  *
  * Keys with a TTL are never pruned: they are registrations, which no file lists.
  */
@@ -31,9 +32,9 @@ export interface ApplyPlan {
   /** All keys match the file, but the store has no shape for them yet. */
   readonly lacksOnlyShape: boolean
   /** Directories that seem empty after the changes, the deepest first. They may still hold hidden keys. */
-  readonly emptied: readonly string[]
+  readonly emptiedDirs: readonly string[]
   /** The number of values that only the store has, and that are kept. */
-  readonly extraCount: number
+  readonly storeOnlyCount: number
 }
 
 /**
@@ -42,14 +43,14 @@ export interface ApplyPlan {
  */
 export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boolean): ApplyPlan {
   const { prefix } = given
-  const present = new Map(walk(documentOf(prefix, stored), prefix))
-  const desired = keepSpellings(given, present)
-  const isPruned = prune ? () => true : replacedListFilter(desired, present)
+  const storedNodes = new Map(walk(documentOf(prefix, stored), prefix))
+  const desired = keepSpellings(given, storedNodes)
+  const isPruned = prune ? () => true : replacedListFilter(desired, storedNodes)
   const replaced = findTypeConflicts(desired, stored, isPruned)
-  const extras = [...stored.keys].filter(
+  const storeOnlyKeys = [...stored.keys].filter(
     ([key, { value, expires }]) => value !== undefined && (replaced.has(key) || (!expires && !desired.keys.has(key))),
   )
-  const removed = extras.map(([key]) => key).filter(isPruned)
+  const removed = storeOnlyKeys.map(([key]) => key).filter(isPruned)
   if (removed.length > 0 && desired.keys.size === 0) {
     const problem = `the file has no keys, as when writing it failed, and applying it would empty ${prefix}`
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; if you mean that, use muster rm --recursive`)
@@ -57,10 +58,10 @@ export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boo
   const conflictingDirs = [...stored.keys]
     .filter(([key, { value }]) => value === undefined && selfAndAncestors(key).some((one) => replaced.has(one)))
     .map(([key]) => key)
-  const emptied = findEmptiedDirs(new Set([...removed, ...conflictingDirs]), desired, stored, isPruned)
+  const emptiedDirs = findEmptiedDirs(new Set([...removed, ...conflictingDirs]), desired, stored, isPruned)
   const written = keysToWrite(desired, stored, replaced)
   const differences: KeyDifference[] = [
-    ...[...removed, ...emptyCollections(emptied, stored)].map(
+    ...[...removed, ...emptyCollections(emptiedDirs, stored)].map(
       (key) => ({ key, kind: 'removed', before: stored.keys.get(key)?.value, after: undefined }) as const,
     ),
     ...written.map(([key, { value, ttl }]) => {
@@ -69,7 +70,7 @@ export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boo
       return { key, kind: before === undefined ? 'added' : 'changed', before, after: value, remark } as const
     }),
   ]
-  const keys = keysAfter(desired, stored, [...removed, ...conflictingDirs, ...emptied])
+  const keys = keysAfter(desired, stored, [...removed, ...conflictingDirs, ...emptiedDirs])
   const shapes = planShapes(desired, stored, { keys, changesKeys: differences.length > 0, prune })
   const hasShape = shapeAt(stored.shapes, prefix) !== undefined
   const remarks = hasShape || differences.length === 0 ? remarksAsDifferences(shapes.remarks, differences) : []
@@ -86,15 +87,15 @@ export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boo
     ],
     shapeChanges: shapes.changes.filter(({ action }) => action === 'set'),
     lacksOnlyShape: !hasShape && differences.length === 0,
-    emptied,
-    extraCount: extras.length - removed.length,
+    emptiedDirs,
+    storeOnlyCount: storeOnlyKeys.length - removed.length,
   }
 }
 
 /** A list is replaced as a whole, whether it is in the file or in the store. Returns a test for whether a key is inside such a list. */
-function replacedListFilter({ prefix, document }: DesiredKeys, present: NodesByPath): (key: string) => boolean {
+function replacedListFilter({ prefix, document }: DesiredKeys, storedNodes: NodesByPath): (key: string) => boolean {
   if (document === undefined || (document.type === 'map' && document.children.length === 0)) return () => false
-  const top = present.get(prefix)
+  const top = storedNodes.get(prefix)
   if (top !== undefined && top.children.length > 0 && top.type !== document.type) {
     const problem = `${prefix} is a ${top.type} in the store and a ${document.type} in the file`
     // Numeric names address the items of a list. Before shapes existed, they were the only sign of a list.
@@ -102,7 +103,7 @@ function replacedListFilter({ prefix, document }: DesiredKeys, present: NodesByP
     if (!numbered) throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; --prune replaces it`)
   }
   const isList = ([path, { type, children }]: readonly [string, DocumentNode]): boolean =>
-    type === 'list' || (present.get(path)?.type === 'list' && !children.some(({ key }) => /^\d+(\/|$)/.test(key)))
+    type === 'list' || (storedNodes.get(path)?.type === 'list' && !children.some(({ key }) => /^\d+(\/|$)/.test(key)))
   const lists = new Set([...walk(document, prefix)].filter(isList).map(([path]) => path))
   return (key) => selfAndAncestors(key).some((path) => lists.has(path))
 }
@@ -118,10 +119,10 @@ function findTypeConflicts(
     if (!stored.keys.has(key) || (stored.keys.get(key)?.value === undefined) === (value === undefined)) continue
     conflicts.add(key)
     if (isPruned(key)) continue
-    const [there, here] = value === undefined ? ['a value', 'a directory'] : ['a directory', 'a value']
+    const [inStore, inFile] = value === undefined ? ['a value', 'a directory'] : ['a directory', 'a value']
     throw new ConfigError(
       'MUSTER_CONFIG_MISFIT',
-      `${key} is ${there} in the store and ${here} in the file; --prune replaces it`,
+      `${key} is ${inStore} in the store and ${inFile} in the file; --prune replaces it`,
     )
   }
   return conflicts
@@ -150,24 +151,24 @@ function findEmptiedDirs(
   isPruned: (key: string) => boolean,
 ): readonly string[] {
   const occupied = new Set<string>()
-  const emptied: string[] = []
+  const emptiedDirs: string[] = []
   for (const [key, { value, expires }] of [...stored.keys].reverse()) {
     if (gone.has(key)) continue
     if (value === undefined && !expires && !occupied.has(key) && !desired.keys.has(key) && isPruned(key))
-      emptied.push(key)
+      emptiedDirs.push(key)
     else occupied.add(parentOf(key))
   }
-  return emptied
+  return emptiedDirs
 }
 
 /**
  * Returns the emptied directories that came from `{}` or `[]` in a file. Any other directory that looks empty may hold a hidden lock, and
  * would then always show as a difference.
  */
-function emptyCollections(emptied: readonly string[], { shapes, keys }: StoredDocument): readonly string[] {
+function emptyCollections(emptiedDirs: readonly string[], { shapes, keys }: StoredDocument): readonly string[] {
   const described = new Map([...shapes].flatMap(([directory, shape]) => [...walk(shape, directory)]))
   const parents = new Set([...keys.keys()].map(parentOf))
-  return emptied.filter((key) => described.has(key) && !parents.has(key))
+  return emptiedDirs.filter((key) => described.has(key) && !parents.has(key))
 }
 
 function keysAfter(desired: DesiredKeys, stored: StoredDocument, gone: readonly string[]): KeyValues {

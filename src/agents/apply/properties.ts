@@ -36,7 +36,7 @@ export function readProperties(text: string): readonly DocumentNode[] {
     const value = whole.slice(end).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '')
     const child = scalar(decodeEscapes(whole.slice(0, end), line), 'text', decodeEscapes(value, line))
     addUniqueName(seen, child.name, line)
-    budget.spend(line, 1, child.text)
+    budget.countNode(line, 1, child.text)
     documents.at(-1)?.push(child)
   }
   return documents.filter(({ length }) => length > 0).map((children) => collection('', 'map', children))

@@ -8,7 +8,7 @@ import { isForbidden } from '../../client/errors.ts'
 import { readStoredDocument, type StoredDocument } from '../../client/keys/document.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import type { ChangeJson } from '../../client/keys/node.ts'
-import { indexOf } from '../../client/watch/watch.ts'
+import { eventIndexOf } from '../../client/watch/watch.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
 
@@ -21,7 +21,7 @@ export async function checkRevertPath(
   newest: ChangeJson,
   warn: (message: string) => void,
 ): Promise<void> {
-  const index = indexOf(newest)
+  const index = eventIndexOf(newest)
   const later = await describeLaterChange(client, path, newest.transaction?.lastIndex ?? index)
   if (later !== undefined)
     throw new RangeError(
@@ -35,7 +35,8 @@ export async function checkRevertPath(
 
 async function findKeyOutside(client: Keys, path: string, index: number): Promise<string | undefined> {
   const keys = (await client.planRevert(index)).flatMap(({ key, value, prevValue }) => {
-    // The directories and shapes above the path are created and removed along with its contents.
+    // The directories above the path, and their shapes (hidden keys that record lists, order and types), are created and removed along with
+    // its contents.
     if (isShapeKey(key) && isWithin(parentOf(key), path)) return keysWithChangedType(key, prevValue, value)
     return isWithin(key, path) && value === undefined ? [] : [key]
   })
@@ -45,15 +46,15 @@ async function findKeyOutside(client: Keys, path: string, index: number): Promis
 /** Describes a later change of configuration that `newestChange` skips or cannot see. */
 async function describeLaterChange(client: Keys, path: string, index: number): Promise<string | undefined> {
   // List before reading the history, so that the history has every write that the listing shows.
-  const { top, shapeIndexes } = await listIfPermitted(client, path)
+  const { root, shapeIndexes } = await listIfPermitted(client, path)
   const written = new Set<string | undefined>()
   for await (const event of eventsAfter(client, path, index)) {
     const { node, prevNode } = event
     written.add(node.key)
     if (node.expiration === undefined || prevNode === undefined || prevNode.expiration !== undefined) continue
-    if ((prevNode.createdIndex ?? 0) <= index) return `${node.key} got a TTL at index ${indexOf(event)}`
+    if ((prevNode.createdIndex ?? 0) <= index) return `${node.key} got a TTL at index ${eventIndexOf(event)}`
   }
-  const pending = top === undefined ? [] : [top]
+  const pending = root === undefined ? [] : [root]
   for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
     if (node.expiration !== undefined) continue
     if (node.dir !== true && (node.modifiedIndex ?? 0) > index && !written.has(node.key))
@@ -64,18 +65,18 @@ async function describeLaterChange(client: Keys, path: string, index: number): P
     const key = shapeKey(directory)
     for await (const event of modifiedIndex > index ? eventsAfter(client, key, index) : []) {
       const found = keysWithChangedType(key, event.prevNode?.value, event.node.value).find((one) => isWithin(path, one))
-      if (found !== undefined) return `${found} got another type at index ${indexOf(event)}`
+      if (found !== undefined) return `${found} got another type at index ${eventIndexOf(event)}`
     }
   }
   return undefined
 }
 
 /** A user with permission for a single key may not list anything. */
-async function listIfPermitted(client: Keys, path: string): Promise<Pick<StoredDocument, 'top' | 'shapeIndexes'>> {
+async function listIfPermitted(client: Keys, path: string): Promise<Pick<StoredDocument, 'root' | 'shapeIndexes'>> {
   try {
     return await readStoredDocument(client, path, { mayHaveShape: () => false })
   } catch (error) {
-    if (isForbidden(error)) return { top: undefined, shapeIndexes: new Map() }
+    if (isForbidden(error)) return { root: undefined, shapeIndexes: new Map() }
     throw error
   }
 }
@@ -88,7 +89,7 @@ async function* eventsAfter(client: Keys, path: string, index: number): AsyncGen
   for (let before: number | undefined, limit = 1, more = true; more; limit = PAGE_EVENTS_MAX) {
     const page = await client.history(path, { before, limit, quorum: true })
     for (const event of page.events) {
-      before = indexOf(event)
+      before = eventIndexOf(event)
       if (before <= index) return
       yield event
     }

@@ -9,7 +9,11 @@ export interface ShellWord {
 }
 
 /** Matches literal characters, keyed by the quote that is open. */
-const PLAIN: Readonly<Record<string, RegExp>> = { '': /[^ \t\n;&|<>()$`~'"\\]+/y, '"': /[^$`"\\]+/y, "'": /[^']+/y }
+const LITERAL_RUN: Readonly<Record<string, RegExp>> = {
+  '': /[^ \t\n;&|<>()$`~'"\\]+/y,
+  '"': /[^$`"\\]+/y,
+  "'": /[^']+/y,
+}
 /** A dollar sign followed by any other character is literal. */
 const EXPANSION = /^(`|\$([\w{([@*#?$!-]|\\\n))/
 const SPECIAL_UNQUOTED = /^([;&|<>()]|\$['"])/
@@ -19,22 +23,22 @@ const REST_OF_LINE = /[ \t]*(?:;[ \t]*)?(?:#[^\n]*)?(?=\n|$)/y
 export function parseShellWord(text: string, start = 0): ShellWord {
   const value = new StringBuilder()
   let [quote, last, at] = ['', '', start]
-  const take = (piece: string, rawChars: number): void => {
+  const append = (piece: string, rawChars: number): void => {
     value.add(piece)
     last = piece || last
     at += rawChars
   }
   while (at < text.length && (quote !== '' || !' \t\n;'.includes(text.charAt(at)))) {
     const char = text.charAt(at)
-    const plainChars = charsMatched(PLAIN[quote] as RegExp, text, at)
-    if (plainChars !== undefined) take(text.slice(at, at + plainChars), plainChars)
-    else if (char === '\\') take(decodeEscape(text.charAt(at + 1), quote), 2)
+    const plainChars = charsMatched(LITERAL_RUN[quote] as RegExp, text, at)
+    if (plainChars !== undefined) append(text.slice(at, at + plainChars), plainChars)
+    else if (char === '\\') append(decodeEscape(text.charAt(at + 1), quote), 2)
     else if (`'"`.includes(char)) {
       quote = quote === '' ? char : ''
       at += 1
     } else if (isShellSyntax(text.slice(at, at + 3), quote, last))
       return { value: undefined, raw: text.slice(start, at) }
-    else take(char, 1)
+    else append(char, 1)
   }
   const restChars = quote === '' ? charsMatched(REST_OF_LINE, text, at) : undefined
   return {

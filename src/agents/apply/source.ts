@@ -19,7 +19,7 @@ import { readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { parseJson, readJson } from './json.ts'
 import { mergeDocuments } from './layers.ts'
-import { countOf, DocumentBudget, TOKENS_MAX, tooManyError } from './limits.ts'
+import { countOccurrences, DocumentBudget, TOKENS_MAX, tooManyError } from './limits.ts'
 import { areAlternatives, readProperties } from './properties.ts'
 import { readToml } from './toml.ts'
 import { readYamlDocuments } from './yaml.ts'
@@ -76,7 +76,7 @@ export function readSource(paths: readonly string[], options: SourceOptions): De
       if (paths.length === 1) return read
       if (!('type' in read))
         throw new LineError(undefined, 'a dump of a store cannot be merged with other files; apply it by itself')
-      sharedBudget.spendOn(read)
+      sharedBudget.countTree(read)
       return read
     }),
   )
@@ -86,7 +86,7 @@ export function readSource(paths: readonly string[], options: SourceOptions): De
     if (first !== undefined && 'entries' in first) return dumpToKeys(first, prefix)
     if (prefix === undefined)
       throw new LineError(undefined, 'it does not say where its keys belong; give --prefix, such as --prefix /app')
-    if (first instanceof KeyEntries) return rebaseKeys(first.all, '/', prefix)
+    if (first instanceof KeyEntries) return rebaseKeys(first.byPath, '/', prefix)
     const format = (['yaml', 'toml', 'json'] as const).find((one) => formats.has(one))
     return { prefix, format, ...assignKeys(mergeDocuments(all as DocumentNode[], options.warn), prefix) }
   })
@@ -110,27 +110,27 @@ function withFileErrors<T>(path: string, { hidesValues }: SourceOptions, read: (
 }
 
 /**
- * @param isAlone Whether this is the only file. With several files, the option `documents` applies only to files that have several
+ * @param isOnlyFile Whether this is the only file. With several files, the option `documents` applies only to files that have several
  * documents. @throws LineError
  */
-export function readText(raw: string, options: SourceOptions, isAlone = true): DocumentNode | KeyEntries | Dump {
+export function readText(raw: string, options: SourceOptions, isOnlyFile = true): DocumentNode | KeyEntries | Dump {
   const { format = 'yaml', warn } = options
   // Otherwise a file whose lines end with CR alone could be parsed as one comment.
   const text = raw.replace(/\r\n?/g, '\n')
   if (format === 'toml') return readToml(text)
-  if (format === 'properties') return selectProperties(text, options, isAlone)
+  if (format === 'properties') return selectProperties(text, options, isOnlyFile)
   if (format === 'json' || format === 'console') return readAnyJson(text, options)
   if (format !== 'yaml') return readEnv(text, format, warn)
-  return selectDocuments(readYamlDocuments(text), options, isAlone)
+  return selectDocuments(readYamlDocuments(text), options, isOnlyFile)
 }
 
-function selectProperties(text: string, options: SourceOptions, isAlone: boolean): DocumentNode {
+function selectProperties(text: string, options: SourceOptions, isOnlyFile: boolean): DocumentNode {
   const all = readProperties(text)
   if (all.length === 1 && areAlternatives(all) && /[#!]---/.test(text))
     options.warn?.('the file is one document: "#---" divides only as a line of its own, with no comment directly above')
   if (all.length > 1) {
-    if (areAlternatives(all) || (isAlone && options.documents !== undefined))
-      return selectDocuments(all, options, isAlone)
+    if (areAlternatives(all) || (isOnlyFile && options.documents !== undefined))
+      return selectDocuments(all, options, isOnlyFile)
     options.warn?.(`all ${all.length} documents between the lines "#---" are taken, since none names a profile`)
   }
   return collection(
@@ -143,9 +143,9 @@ function selectProperties(text: string, options: SourceOptions, isAlone: boolean
 function selectDocuments(
   all: readonly DocumentNode[],
   { documents, warn }: SourceOptions,
-  isAlone: boolean,
+  isOnlyFile: boolean,
 ): DocumentNode {
-  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone)))
+  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isOnlyFile)))
     return mergeDocuments(all, warn)
   if (documents === undefined)
     throw new LineError(
@@ -182,16 +182,16 @@ function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNod
 
 function readSourceText(path: string | number): string {
   const text = readTextFile(path, FILE_BYTES_MAX)
-  if (Math.max(countOf('\n', text), countOf('\r', text)) > TOKENS_MAX)
+  if (Math.max(countOccurrences('\n', text), countOccurrences('\r', text)) > TOKENS_MAX)
     throw tooManyError(undefined, TOKENS_MAX, 'lines')
   return text.replaceAll('\r\n', '\n')
 }
 
 function formatOf(path: string): FileFormat {
   const name = basename(path).toLowerCase()
-  const ending = extname(name).slice(1)
+  const extension = extname(name).slice(1)
   const format =
-    FORMATS.find((one) => one === (ending === 'yml' ? 'yaml' : ending)) ??
+    FORMATS.find((one) => one === (extension === 'yml' ? 'yaml' : extension)) ??
     (/^\.env(\.|$)/.test(name) ? 'env' : undefined)
   if (format !== undefined) return format
   throw new LineError(
@@ -207,7 +207,7 @@ function readFolder(top: string, budget: DocumentBudget): DocumentNode {
     const found = statSync(path)
     if (!found.isFile() && !found.isDirectory()) throw new LineError(undefined, `${join(...names)} is no regular file`)
     const value = found.isFile() ? readFileValue(path, join(...names), found.size) : undefined
-    budget.spend(undefined, names.length, value)
+    budget.countNode(undefined, names.length, value)
     if (value !== undefined) return scalar(basename(path), 'text', value)
     const inside = readdirSync(path).filter((name) => !name.startsWith('.'))
     return collection(
@@ -232,11 +232,11 @@ function readFileValue(path: string, name: string, size: number): string {
 }
 
 /** Keys that are already below the prefix keep their paths. Otherwise the dumped directory, or the root, is mapped to the prefix. */
-function dumpToKeys({ entries, top }: Dump, given: string | undefined): DesiredKeys {
-  const common = top ?? commonDirectory(entries.all)
+function dumpToKeys({ entries, rootDir }: Dump, given: string | undefined): DesiredKeys {
+  const common = rootDir ?? commonDirectory(entries.byPath)
   const prefix = given ?? common
   const isWithin = prefix === '/' || common === prefix || common.startsWith(`${prefix}/`)
-  return rebaseKeys(entries.all, isWithin ? prefix : (top ?? '/'), prefix)
+  return rebaseKeys(entries.byPath, isWithin ? prefix : (rootDir ?? '/'), prefix)
 }
 
 /** The deepest directory that holds everything. */

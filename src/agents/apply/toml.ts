@@ -3,7 +3,7 @@ import { parse as parseValues } from 'smol-toml'
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
 import { collection, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
 import { LineError } from './errors.ts'
-import { countOf, DocumentBudget, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooManyError } from './limits.ts'
+import { countOccurrences, DocumentBudget, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooManyError } from './limits.ts'
 
 /**
  * The parser passes all characters of a string as arguments of one call, which overflows the stack. Longer strings are extracted and parsed
@@ -11,7 +11,7 @@ import { countOf, DocumentBudget, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooMany
  */
 const STRING_CHARS_MAX = 16 * 1024
 /** The limit for punctuation marks and comments. */
-const MARKS_MAX = 3 * KEYS_MAX
+const TOML_TOKENS_MAX = 3 * KEYS_MAX
 const TYPES: Readonly<Record<string, NodeType>> = {
   string: 'text',
   integer: 'number',
@@ -34,25 +34,25 @@ export function readToml(raw: string): DocumentNode {
     const known = table.tables.get(name)
     if (known !== undefined) return known
     const inner: OpenTable = { depth: table.depth + 1, children: [], tables: new Map() }
-    budget.spend(line, inner.depth)
+    budget.countNode(line, inner.depth)
     table.tables.set(name, inner)
     table.children.push(collection(name, type, inner.children))
     return inner
   }
-  const reach = (from: OpenTable, names: readonly (string | number)[], line: number): OpenTable =>
+  const enterPath = (from: OpenTable, names: readonly (string | number)[], line: number): OpenTable =>
     names.reduce(
       (table, name, at) => enter(table, String(name), typeof names[at + 1] === 'number' ? 'list' : 'map', line),
       from,
     )
   const addPair = (table: OpenTable, { key, value }: AST.TOMLKeyValue): void => {
     const names = key.keys.map((one) => (one.type === 'TOMLBare' ? one.name : one.value))
-    add(reach(table, names.slice(0, -1), key.loc.start.line), names.at(-1) as string, value)
+    add(enterPath(table, names.slice(0, -1), key.loc.start.line), names.at(-1) as string, value)
   }
   const add = (table: OpenTable, name: string, node: AST.TOMLContentNode): void => {
     const { line } = node.loc.start
     if (node.type === 'TOMLValue') {
       const value = node.kind === 'string' ? (strings.get(node.range[0]) ?? node.value) : text.slice(...node.range)
-      budget.spend(line, table.depth + 1, value)
+      budget.countNode(line, table.depth + 1, value)
       table.children.push(scalar(name, TYPES[node.kind] ?? 'bare', value))
       return
     }
@@ -64,7 +64,7 @@ export function readToml(raw: string): DocumentNode {
   for (const part of parse(text).body[0].body) {
     if (part.type === 'TOMLKeyValue') addPair(top, part)
     else {
-      const table = reach(top, part.resolvedKey, part.loc.start.line)
+      const table = enterPath(top, part.resolvedKey, part.loc.start.line)
       for (const pair of part.body) addPair(table, pair)
     }
   }
@@ -84,33 +84,36 @@ function parse(text: string): AST.TOMLProgram {
  */
 function extractLongStrings(raw: string): { text: string; strings: ReadonlyMap<number, string> } {
   const strings = new Map<number, string>()
-  const marks = /#[^\n]*|"""|'''|["'=,.[{]|[\w+:-]+/g
+  const tokenPattern = /#[^\n]*|"""|'''|["'=,.[{]|[\w+:-]+/g
   let [text, from, count, pairs, escapes] = ['', 0, 0, 0, 0]
-  for (let mark = marks.exec(raw); mark !== null; mark = marks.exec(raw)) {
-    if (/^[\w+:-]/.test(mark[0])) {
-      if (mark[0].length <= NAME_CHARS_MAX) continue
-      const line = countOf('\n', raw.slice(0, mark.index)) + 1
+  for (let token = tokenPattern.exec(raw); token !== null; token = tokenPattern.exec(raw)) {
+    if (/^[\w+:-]/.test(token[0])) {
+      if (token[0].length <= NAME_CHARS_MAX) continue
+      const line = countOccurrences('\n', raw.slice(0, token.index)) + 1
       throw new LineError(
         line,
         `a name or number has more than ${NAME_CHARS_MAX} characters; if it is text, put it in quotes`,
       )
     }
-    if (mark[0] === '=' && ++pairs > KEYS_MAX) throw tooManyError(undefined, KEYS_MAX, 'keys')
-    if (++count > MARKS_MAX) throw tooManyError(undefined, MARKS_MAX, 'tokens')
-    if (!/^["']/.test(mark[0])) continue
-    marks.lastIndex = endOfString(raw, marks.lastIndex, mark[0])
-    const literal = raw.slice(mark.index, marks.lastIndex)
+    if (token[0] === '=' && ++pairs > KEYS_MAX) throw tooManyError(undefined, KEYS_MAX, 'keys')
+    if (++count > TOML_TOKENS_MAX) throw tooManyError(undefined, TOML_TOKENS_MAX, 'tokens')
+    if (!/^["']/.test(token[0])) continue
+    tokenPattern.lastIndex = endOfString(raw, tokenPattern.lastIndex, token[0])
+    const literal = raw.slice(token.index, tokenPattern.lastIndex)
     if (literal.length <= STRING_CHARS_MAX) continue
-    if (mark[0].startsWith('"')) escapes += countOf('\\', literal)
+    if (token[0].startsWith('"')) escapes += countOccurrences('\\', literal)
     if (escapes > ESCAPES_MAX) throw tooManyError(undefined, ESCAPES_MAX, 'escapes')
-    text += raw.slice(from, mark.index)
+    text += raw.slice(from, token.index)
     try {
       strings.set(text.length, parseValues(`value = ${literal}`)['value'] as string)
     } catch {
-      throw new LineError(countOf('\n', text) + 1, 'this string is not closed, or has a character that TOML forbids')
+      throw new LineError(
+        countOccurrences('\n', text) + 1,
+        'this string is not closed, or has a character that TOML forbids',
+      )
     }
-    text += `"""${'\\\n'.repeat(countOf('\n', literal))}"""`
-    from = marks.lastIndex
+    text += `"""${'\\\n'.repeat(countOccurrences('\n', literal))}"""`
+    from = tokenPattern.lastIndex
   }
   return { text: text + raw.slice(from), strings }
 }

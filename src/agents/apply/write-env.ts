@@ -11,7 +11,7 @@ import { parseShellWord } from './shell-word.ts'
 
 export const SHELL_NAME = /^[A-Za-z_]\w*$/
 /** Names such as `db.host`, which other parsers accept. A shell rejects such a line, but expands nothing in it. */
-const INERT_NAME = /^[\p{L}\p{M}\p{N}_.,:/@-]+$/u
+const NON_EXPANDING_NAME = /^[\p{L}\p{M}\p{N}_.,:/@-]+$/u
 
 /** @throws ConfigError, whose message quotes no value. */
 export function writeEnv({ children }: DocumentNode, dialect: EnvDialect): string {
@@ -40,7 +40,8 @@ function whyNotWritable(name: string, text: string, dialect: EnvDialect): string
   const raw = quoteValue(text, dialect)
   if (text.includes('\0')) return 'no variable can hold the zero byte in its value'
   if (dialect !== 'dotenv') {
-    if (!(dialect === 'shell' ? SHELL_NAME : INERT_NAME).test(name)) return 'a shell would take this name for a command'
+    if (!(dialect === 'shell' ? SHELL_NAME : NON_EXPANDING_NAME).test(name))
+      return 'a shell would take this name for a command'
     if (text.includes('\r')) return 'the carriage return in its value would be read as a line ending'
     if (parseShellWord(raw).value !== text)
       return 'its value has an apostrophe and one of $ ` " \\, which dotenv and a shell cannot quote alike'

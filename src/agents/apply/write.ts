@@ -79,14 +79,14 @@ function roundTrips(text: string, format: ExportFormat, document: DocumentNode):
  * Written by hand, because the library would reformat numbers and move tables to the end. Here a table that is followed by a value is
  * written inline.
  */
-function tomlTable({ children }: DocumentNode, above: readonly string[]): string {
+function tomlTable({ children }: DocumentNode, parentNames: readonly string[]): string {
   const isTable = ({ type }: DocumentNode): boolean => type === 'map'
   const isSection = (node: DocumentNode): boolean =>
     isTable(node) || (node.children.length > 0 && node.children.every(isTable))
   const lastValue = children.findLastIndex((child) => !isSection(child))
   const parts = children.map((child, at) => {
     if (at <= lastValue) return `${tomlPair(child)}\n`
-    const names = [...above, tomlName(child.name)]
+    const names = [...parentNames, tomlName(child.name)]
     if (isTable(child)) return `\n[${names.join('.')}]\n${tomlTable(child, names)}`
     return child.children.map((item) => `\n[[${names.join('.')}]]\n${tomlTable(item, names)}`).join('')
   })

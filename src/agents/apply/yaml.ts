@@ -17,7 +17,7 @@ import { withoutStackTraces, yamlTokens } from '../../platform/yaml-tokens.ts'
 import { LineError } from './errors.ts'
 import {
   addUniqueName,
-  countOf,
+  countOccurrences,
   DocumentBudget,
   KEYS_MAX,
   QUOTED_CHARS_MAX,
@@ -27,7 +27,7 @@ import {
 } from './limits.ts'
 
 /** The tags whose meaning a document can represent. */
-const PLAIN_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
+const SUPPORTED_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
 const DOCUMENTS_MAX = 1000
 
 /** Empty documents are left out. @throws LineError */
@@ -50,7 +50,7 @@ function checkLimits(text: string): void {
     if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooManyError(line, KEYS_MAX, 'keys')
     if (type !== 'text' && ++tokens > TOKENS_MAX) throw tooManyError(line, TOKENS_MAX, 'tokens')
     if (type === 'double-quoted-scalar') quoted += source.length
-    if (type === 'single-quoted-scalar') quoted += countOf("''", source) * 2
+    if (type === 'single-quoted-scalar') quoted += countOccurrences("''", source) * 2
     if (quoted > QUOTED_CHARS_MAX) throw tooManyError(line, QUOTED_CHARS_MAX, 'characters in quotes')
   }
 }
@@ -61,8 +61,8 @@ class YamlReader {
   readonly #lines: LineCounter
   readonly #budget = new DocumentBudget()
   /** The node that each alias refers to. The library would walk the whole document for each alias. */
-  readonly #anchored = new Map<unknown, unknown>()
-  readonly #merged = new Map<YAMLMap, YamlFields>()
+  readonly #aliasTargets = new Map<unknown, unknown>()
+  readonly #fieldsByMap = new Map<YAMLMap, YamlFields>()
   #mergedCount = 0
 
   constructor(lines: LineCounter) {
@@ -76,7 +76,7 @@ class YamlReader {
     const anchors = new Map<string, unknown>()
     visit(document, {
       Node: (_, node) => {
-        if (isAlias(node)) this.#anchored.set(node, anchors.get(node.source))
+        if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source))
         else if (node.anchor !== undefined) anchors.set(node.anchor, node)
       },
     })
@@ -89,7 +89,7 @@ class YamlReader {
   #nodeOf(name: string, given: unknown, depth: number): DocumentNode {
     const node = this.#resolve(given)
     const text = isScalar(node) ? (node.source ?? '') : ''
-    this.#budget.spend(this.#lineOf(given), depth, text)
+    this.#budget.countNode(this.#lineOf(given), depth, text)
     if (isSeq(node))
       return collection(
         name,
@@ -106,7 +106,7 @@ class YamlReader {
 
   /** The fields of a map, including those merged by `<<`. The map's own fields win. */
   #fieldsOf(map: YAMLMap, depth: number): YamlFields {
-    const known = this.#merged.get(map)
+    const known = this.#fieldsByMap.get(map)
     if (known !== undefined) return known
     if (depth > DEPTH_MAX) throw tooDeepError(this.#lineOf(map))
     const fields = new Map<string, readonly [Scalar, unknown]>()
@@ -122,7 +122,7 @@ class YamlReader {
             if (!fields.has(field)) fields.set(field, pair)
       }
     }
-    this.#merged.set(map, fields)
+    this.#fieldsByMap.set(map, fields)
     return fields
   }
 
@@ -136,7 +136,7 @@ class YamlReader {
   }
 
   #resolve(given: unknown): unknown {
-    const node = isAlias(given) ? this.#anchored.get(given) : given
+    const node = isAlias(given) ? this.#aliasTargets.get(given) : given
     if (isAlias(given) && node === undefined)
       throw new LineError(
         this.#lineOf(given),
@@ -144,7 +144,7 @@ class YamlReader {
         `*${given.source}`,
       )
     const tag = (node as { readonly tag?: string } | null)?.tag
-    if (tag === undefined || PLAIN_TAGS.test(tag)) return node
+    if (tag === undefined || SUPPORTED_TAGS.test(tag)) return node
     throw new LineError(this.#lineOf(node), 'this tag has no meaning here; if it is text, put it in quotes', tag)
   }
 

@@ -8,7 +8,7 @@ import { isIP } from 'node:net'
 import { hasZone } from '../../catalog/names.ts'
 import { resultWithin } from '../../platform/dns-cache.ts'
 import type { DnsEndpoint, NameMatch } from './endpoint.ts'
-import { isDnsName, recordBytes } from './record.ts'
+import { encodeRecord, isDnsName } from './record.ts'
 import { RecordSet } from './record-set.ts'
 
 /** The most host names resolved for one answer. Names in our own zone may refer to each other, even in cycles. */
@@ -21,21 +21,21 @@ export type Family = 4 | 6
 export interface AddressSources {
   isAuthoritative(name: string): boolean
   /** Looks up a name in our own zone. */
-  find(name: string): NameMatch | undefined | Promise<NameMatch | undefined>
+  findInZone(name: string): NameMatch | undefined | Promise<NameMatch | undefined>
   /** Resolves an external host. Returns undefined if no server responds. Never rejects. */
-  lookUp(host: string, family: Family): Promise<readonly string[] | undefined>
+  resolveExternal(host: string, family: Family): Promise<readonly string[] | undefined>
 }
 
 /** Returns the CNAME target if the name is only an alias of another host name, otherwise undefined. */
-export function aliasOf({ endpoints, usesPriorities }: NameMatch, name: string): DnsEndpoint | undefined {
+export function cnameTargetOf({ endpoints, usesPriorities }: NameMatch, name: string): DnsEndpoint | undefined {
   const [only] = endpoints
   if (only === undefined || endpoints.length > 1 || usesPriorities || only.port !== 0 || only.texts.length > 0)
     return undefined
   return isHostName(only) && only.host.toLowerCase() !== name ? only : undefined
 }
 
-export function aliasSet({ host, ttl }: DnsEndpoint): RecordSet {
-  return new RecordSet([{ bytes: recordBytes({ type: 'CNAME', name: '.', ttl, data: host }) }])
+export function cnameRecordSet({ host, ttl }: DnsEndpoint): RecordSet {
+  return new RecordSet([{ bytes: encodeRecord({ type: 'CNAME', name: '.', ttl, data: host }) }])
 }
 
 export class AddressResolver {
@@ -46,27 +46,27 @@ export class AddressResolver {
   }
 
   /** Returns undefined if all endpoints are host names and none of them can be resolved. */
-  of(found: NameMatch, family: Family): RecordSet | Promise<RecordSet | undefined> {
+  addressRecords(found: NameMatch, family: Family): RecordSet | Promise<RecordSet | undefined> {
     const chosen = selectEndpoints(found)
     const hosts = chosen.filter(isHostName)
-    if (hosts.length === 0) return addressSet(chosen, family, found.usesPriorities)
+    if (hosts.length === 0) return addressRecordSet(chosen, family, found.usesPriorities)
     const seen = new Set<string>()
     const resolved: (readonly DnsEndpoint[] | undefined)[] = []
-    const soFar = (): RecordSet =>
-      addressSet([...chosen, ...resolved.flatMap((each) => each ?? [])], family, found.usesPriorities)
+    const recordsSoFar = (): RecordSet =>
+      addressRecordSet([...chosen, ...resolved.flatMap((each) => each ?? [])], family, found.usesPriorities)
     const all = Promise.all(
       hosts.map(async (each, at) => (resolved[at] = await this.#resolveEndpoint(each, family, seen))),
     )
     return resultWithin(SLOW_HOST_MS, all).then(async () => {
-      const early = soFar()
-      if (early.count > 0) return early
-      return (await all).some((each) => each !== undefined) ? soFar() : undefined
+      const partialRecords = recordsSoFar()
+      if (partialRecords.count > 0) return partialRecords
+      return (await all).some((each) => each !== undefined) ? recordsSoFar() : undefined
     })
   }
 
   /** Returns the address records of a CNAME's target, under the target's name. They save the client a query. */
-  async ofAliasTarget(alias: DnsEndpoint, family: Family): Promise<RecordSet> {
-    return addressSet((await this.#resolveEndpoint(alias, family, new Set())) ?? [], family, false, alias.host)
+  async aliasTargetRecords(alias: DnsEndpoint, family: Family): Promise<RecordSet> {
+    return addressRecordSet((await this.#resolveEndpoint(alias, family, new Set())) ?? [], family, false, alias.host)
   }
 
   async #resolveEndpoint(
@@ -87,12 +87,12 @@ export class AddressResolver {
     const isAuthoritative = this.#sources.isAuthoritative(name)
     if (seen.has(name) ? isAuthoritative : seen.size === HOSTS_MAX) return []
     seen.add(name)
-    if (!isAuthoritative) return this.#sources.lookUp(host, family)
-    const found = await this.#sources.find(name)
+    if (!isAuthoritative) return this.#sources.resolveExternal(host, family)
+    const found = await this.#sources.findInZone(name)
     const lists = await Promise.all(
       (found === undefined ? [] : selectEndpoints(found)).map((one) => {
-        const kind = isIP(one.host)
-        return kind === 0 ? this.#resolve(one.host, family, seen) : kind === family ? [one.host] : []
+        const hostFamily = isIP(one.host)
+        return hostFamily === 0 ? this.#resolve(one.host, family, seen) : hostFamily === family ? [one.host] : []
       }),
     )
     return lists.flatMap((list) => list ?? [])
@@ -119,7 +119,12 @@ function selectEndpoints({ endpoints, usesPriorities }: NameMatch): readonly Dns
  * Builds one record per address, however many ports the address has.
  * @param name The records' owner name. Defaults to the queried name.
  */
-function addressSet(endpoints: readonly DnsEndpoint[], family: Family, isWeighted: boolean, name = '.'): RecordSet {
+function addressRecordSet(
+  endpoints: readonly DnsEndpoint[],
+  family: Family,
+  isWeighted: boolean,
+  name = '.',
+): RecordSet {
   const weights = new Map<string, number>()
   let ttl = Infinity
   for (const endpoint of endpoints) {
@@ -128,6 +133,6 @@ function addressSet(endpoints: readonly DnsEndpoint[], family: Family, isWeighte
     ttl = Math.min(ttl, endpoint.ttl)
   }
   const type = family === 4 ? 'A' : 'AAAA'
-  const records = Array.from(weights.keys(), (data) => ({ bytes: recordBytes({ type, name, ttl, data }) }))
+  const records = Array.from(weights.keys(), (data) => ({ bytes: encodeRecord({ type, name, ttl, data }) }))
   return new RecordSet(records, isWeighted ? [...weights.values()] : [])
 }

@@ -2,7 +2,7 @@
  * A UDP socket bound to the wildcard address that reports each packet's destination address. Linux only.
  *
  * It is opened through the C library, because Node.js does not support IP_PKTINFO. Node.js cannot wait on such a socket either, so it is
- * polled. It receives only the first packets for each local address, until `datagrams.ts` has bound a socket to that address.
+ * polled. It receives only the first packets for each local address, until `udp-listener.ts` has bound a socket to that address.
  */
 import { isIPv6, SocketAddress } from 'node:net'
 import { networkInterfaces } from 'node:os'
@@ -47,15 +47,15 @@ export class CatchAllSocket {
     vector: Buffer.allocUnsafeSlow(128),
   }
 
-  private constructor(libc: Libc, socket: number, family: 4 | 6, onArrival: (arrival: ReceivedPacket) => void) {
+  private constructor(libc: Libc, socket: number, family: 4 | 6, onPacket: (received: ReceivedPacket) => void) {
     this.#libc = libc
     this.#socket = socket
     this.#family = family
     this.#timer = setInterval(() => {
       for (let count = 0; count < PACKETS_MAX; count += 1) {
-        const arrival = this.#receive()
-        if (arrival === undefined) return
-        onArrival(arrival)
+        const received = this.#receive()
+        if (received === undefined) return
+        onPacket(received)
       }
     }, POLL_MS)
   }
@@ -63,21 +63,25 @@ export class CatchAllSocket {
   /** Returns undefined if such a socket is not available. The caller then binds a plain socket, which works or reports the error. */
   static async open(
     { host, port }: DnsAddress,
-    onArrival: (arrival: ReceivedPacket) => void,
+    onPacket: (received: ReceivedPacket) => void,
   ): Promise<CatchAllSocket | undefined> {
     const libc = process.arch === 'x64' || process.arch === 'arm64' ? await loadLibc() : undefined
     const family = isIPv6(host) ? 6 : 4
     const { domain, level, pktinfoOption, addressBytes } = CONSTANTS_BY_FAMILY[family]
     const socket = libc?.socket(domain, SOCK_DGRAM_NONBLOCK_CLOEXEC, 0) ?? -1
     if (libc === undefined || socket < 0) return undefined
-    const turnOn = (at: number, option: number): boolean =>
+    const enableOption = (at: number, option: number): boolean =>
       libc.setsockopt(socket, at, option, Buffer.from([1, 0, 0, 0]), 4) === 0
     const address = Buffer.alloc(addressBytes)
     address.writeUInt16LE(domain, 0)
     address.writeUInt16BE(port, 2)
-    const isReady = turnOn(SOL_SOCKET, SO_REUSEPORT) && turnOn(level, pktinfoOption)
-    if (isReady && (family === 4 || turnOn(level, IPV6_V6ONLY)) && libc.bind(socket, address, addressBytes) === 0) {
-      return new CatchAllSocket(libc, socket, family, onArrival)
+    const isReady = enableOption(SOL_SOCKET, SO_REUSEPORT) && enableOption(level, pktinfoOption)
+    if (
+      isReady &&
+      (family === 4 || enableOption(level, IPV6_V6ONLY)) &&
+      libc.bind(socket, address, addressBytes) === 0
+    ) {
+      return new CatchAllSocket(libc, socket, family, onPacket)
     }
     libc.close(socket)
     return undefined
@@ -91,10 +95,16 @@ export class CatchAllSocket {
 
   #receive(): ReceivedPacket | undefined {
     const { packet, sender, control, vector } = this.#buffers
-    const span = (buffer: Buffer): bigint[] => [this.#libc.addressOf(buffer), BigInt(buffer.length)]
+    const pointerAndLength = (buffer: Buffer): bigint[] => [this.#libc.addressOf(buffer), BigInt(buffer.length)]
     // struct iovec and struct msghdr, in which every field takes eight bytes.
-    vector.set(new Uint8Array(BigUint64Array.from(span(packet)).buffer))
-    const header = BigUint64Array.of(...span(sender), this.#libc.addressOf(vector), 1n, ...span(control), 0n)
+    vector.set(new Uint8Array(BigUint64Array.from(pointerAndLength(packet)).buffer))
+    const header = BigUint64Array.of(
+      ...pointerAndLength(sender),
+      this.#libc.addressOf(vector),
+      1n,
+      ...pointerAndLength(control),
+      0n,
+    )
     const length = Number(this.#libc.recvmsg(this.#socket, new Uint8Array(header.buffer), 0))
     if (length < 0) return undefined
     const target = control.subarray(CONTROL_DATA_OFFSET)

@@ -5,7 +5,7 @@
  */
 import { BlockList, isIP } from 'node:net'
 
-/** Loopback, private, link-local and shared addresses. Source: RFC 6890. */
+/** Loopback, private, link-local and shared (carrier-grade NAT) addresses. Source: RFC 6890. */
 export const PRIVATE_NETWORKS = new BlockList()
 for (const [net, prefix] of [
   ['127.0.0.0', 8],

@@ -4,7 +4,7 @@
  */
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
-import type { SkyFolder } from './skydns.ts'
+import type { SkydnsDirectory } from './skydns.ts'
 
 export interface DnsStore {
   openServices(signal: AbortSignal, onChange: ServicesListener): ServiceSource
@@ -17,10 +17,10 @@ export interface DnsStore {
 
 export interface ReadScheduler {
   /**
-   * Runs `work` now or soon, with a read budget.
-   * @returns `otherwise` if the work cannot be queued.
+   * Runs `work` now or soon, with a limit on how much it may read.
+   * @returns `fallback` if the work cannot be queued.
    */
-  take<T>(work: (budget: ReadBudget) => T | Promise<T>, otherwise: T): T | Promise<T>
+  schedule<T>(work: (budget: ReadBudget) => T | Promise<T>, fallback: T): T | Promise<T>
 }
 
 export interface ServiceSource {
@@ -42,16 +42,16 @@ export interface ServiceSource {
 export type ServicesListener = (isStructural: boolean, names?: ReadonlySet<string>) => void
 
 export interface SkydnsSource extends Pick<ServiceSource, 'index' | 'done'> {
-  /** The visible contents of `/skydns`. */
-  readonly top: SkyFolder
+  /** The contents of `/skydns`, without hidden keys (those whose name starts with an underscore). */
+  readonly top: SkydnsDirectory
   /** Reads a hidden directory recursively. */
-  readonly hidden: DirectoryReader
-  /** Reads the ancestors of hidden directories. It only has to report whether they exist. */
+  readonly hiddenDirectories: DirectoryReader
+  /** Reads directories that were created implicitly as parents of hidden ones. It only has to report whether they exist. */
   readonly ancestors: DirectoryReader
 }
 
 /** The contents of a path: a directory, the value of a key, or undefined if the path does not exist. */
-export type SkydnsEntry = SkyFolder | string | undefined
+export type SkydnsEntry = SkydnsDirectory | string | undefined
 
 /** Reads directories that do not appear in a listing of `/skydns`. */
 export interface DirectoryReader {

@@ -29,10 +29,13 @@ export interface NameMatch {
   readonly usesPriorities: boolean
   /** The registered services that the endpoints come from. If absent, any change in the store may affect this result. */
   readonly services?: readonly string[]
-  /** Reloads, in the background, hidden data that no watch covers. Call it periodically while the name is being queried. */
+  /**
+   * Reloads, in the background, the hidden directories (such as `_tcp`) behind this result, which no watch covers. Call it periodically
+   * while the name is being queried.
+   */
   readonly refresh?: () => void
 }
 
 export const NO_ENDPOINTS: NameMatch = { endpoints: [], usesPriorities: false }
 /** The lookup result when it cannot currently be determined whether the name exists. */
-export const UNKNOWN: NameMatch = { endpoints: [], usesPriorities: false }
+export const INDETERMINATE: NameMatch = { endpoints: [], usesPriorities: false }

@@ -1,28 +1,29 @@
 /**
- * Keeps a client-side copy of the registered services. As in `discover`, addresses and metadata records are watched separately.
+ * Keeps a client-side copy of the registered services. Each instance has an address key and a metadata record, which are watched
+ * separately, as in the client library's `discover`.
  *
- * `catalog/instance-list.ts` combines the two into instances. `catalog/late-records.ts` handles an address that arrives before its record.
+ * `catalog/instance-list.ts` combines the two into instances. `catalog/missing-records.ts` fetches a record whose address arrived first.
  */
 
 import { instancesIn, type ValuesById } from '../../catalog/instance-list.ts'
-import { LateRecords } from '../../catalog/late-records.ts'
 import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
+import { MissingRecordFetcher } from '../../catalog/missing-records.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ClusterClient } from '../../client/cluster-client.ts'
-import type { Folder } from '../../client/watch/view-folders.ts'
+import type { ViewDirectory } from '../../client/watch/view-directories.ts'
 import type { ServiceSource, ServicesListener } from './dns-store.ts'
 import { RecordStreams } from './record-streams.ts'
 import { FollowedSubtree, type SubtreeChanges, type SubtreeOptions } from './subtree.ts'
 
-const NONE: ValuesById = new Map()
+const NO_VALUES: ValuesById = new Map()
 
 type FollowedServicesOptions = Omit<SubtreeOptions, 'onChange'> & { readonly client: ClusterClient }
 
 interface FollowedService {
   readonly name: string
-  readonly late: LateRecords
+  readonly lateRecords: MissingRecordFetcher
   /** Undefined until the records have been read. */
-  records?: ValuesById
+  recordsDirectory?: ValuesById
   /** Set once missing records have been requested, so that they are fetched only once after each change. */
   hasFetchedLate?: boolean
   lateFetch?: Promise<void> | undefined
@@ -38,7 +39,7 @@ export class FollowedServices implements ServiceSource {
   /** Keyed by the directory of the service's records. */
   readonly #services = new Map<string, FollowedService>()
   /** Keyed by service name. */
-  #folders = new Map<string, Folder>()
+  #folders = new Map<string, ViewDirectory>()
 
   /** @param prefix The normalized path of the directory that contains all services. */
   constructor(prefix: string, options: FollowedServicesOptions, onChange: ServicesListener) {
@@ -47,11 +48,11 @@ export class FollowedServices implements ServiceSource {
     this.#onChange = onChange
     this.#streams = new RecordStreams(options.client, options.signal, (path, records) => this.#onRecords(path, records))
     this.#subtree = new FollowedSubtree(prefix, { ...options, onChange: (changes) => this.#update(changes) })
-    this.done = this.#subtree.done.then(() => this.#streams.ended())
+    this.done = this.#subtree.done.then(() => this.#streams.waitUntilStopped())
   }
 
   get index(): number | undefined {
-    return this.#subtree.isKnown ? this.#subtree.highestIndex : undefined
+    return this.#subtree.hasView ? this.#subtree.highestIndex : undefined
   }
 
   names(): Iterable<string> {
@@ -65,29 +66,38 @@ export class FollowedServices implements ServiceSource {
     if (service === undefined) return []
     if (service.hasFetchedLate !== true && !this.#subtree.isUnreachable) {
       service.hasFetchedLate = true
-      service.lateFetch = service.late.fetchMissing(this.#addressesOf(name), service.records ?? NONE, signal)
-    }
-    const place = { name, directory: serviceDirectory(this.#prefix, name), records: path, healthyOnly: true }
-    const listInstances = (): readonly ServiceInstance[] => {
-      const { late, records } = service
-      const cached = records === undefined ? cache?.get<Folder>(cacheKey(path))?.values : undefined
-      return instancesIn(
-        place,
+      service.lateFetch = service.lateRecords.fetchMissing(
         this.#addressesOf(name),
-        new Map([...(cached ?? NONE), ...late.values, ...(records ?? NONE)]),
+        service.recordsDirectory ?? NO_VALUES,
+        signal,
+      )
+    }
+    const location = {
+      name,
+      directory: serviceDirectory(this.#prefix, name),
+      recordsDirectory: path,
+      healthyOnly: true,
+    }
+    const listInstances = (): readonly ServiceInstance[] => {
+      const { lateRecords, recordsDirectory: records } = service
+      const cached = records === undefined ? cache?.get<ViewDirectory>(cacheKey(path))?.values : undefined
+      return instancesIn(
+        location,
+        this.#addressesOf(name),
+        new Map([...(cached ?? NO_VALUES), ...lateRecords.values, ...(records ?? NO_VALUES)]),
       )
     }
     return service.lateFetch?.then(listInstances) ?? listInstances()
   }
 
   #addressesOf(name: string): ValuesById {
-    return this.#folders.get(name)?.values ?? NONE
+    return this.#folders.get(name)?.values ?? NO_VALUES
   }
 
   #onRecords(path: string, records: ValuesById): void {
     const service = this.#services.get(path)
     if (service === undefined) return
-    service.records = records
+    service.recordsDirectory = records
     this.#options.cache?.set(cacheKey(path), { folders: new Map(), values: records })
     this.#invalidate(service.name)
     this.#onChange(false, new Set([service.name]))
@@ -106,17 +116,18 @@ export class FollowedServices implements ServiceSource {
     const service = this.#services.get(metaDirectory(this.#prefix, name))
     if (service === undefined) return
     service.hasFetchedLate = false
-    service.late.prune(this.#addressesOf(name), service.records ?? NONE)
+    service.lateRecords.prune(this.#addressesOf(name), service.recordsDirectory ?? NO_VALUES)
   }
 
   #findServices(): void {
     const { client, cache } = this.#options
-    this.#folders = new Map(this.#subtree.top.folders)
+    this.#folders = new Map(this.#subtree.root.subdirectories)
     // The loop also visits the entries that it adds to the map.
-    for (const [name, { folders }] of this.#folders) {
-      for (const [part, below] of folders) this.#folders.set(`${name}/${part}`, below)
+    for (const [name, { subdirectories }] of this.#folders) {
+      for (const [part, below] of subdirectories) this.#folders.set(`${name}/${part}`, below)
       const path = metaDirectory(this.#prefix, name)
-      if (!this.#services.has(path)) this.#services.set(path, { name, late: new LateRecords(client, path) })
+      if (!this.#services.has(path))
+        this.#services.set(path, { name, lateRecords: new MissingRecordFetcher(client, path) })
     }
     for (const [path, { name }] of this.#services) {
       if (this.#folders.has(name)) continue

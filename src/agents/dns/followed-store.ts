@@ -5,32 +5,44 @@ import type { StateCache } from '../state-cache.ts'
 import type { DnsStore, SkydnsSource } from './dns-store.ts'
 import { FollowedServices } from './followed-services.ts'
 import { HiddenDirectories } from './hidden-directories.ts'
-import { SKYDNS } from './skydns.ts'
+import { SKYDNS_DIRECTORY } from './skydns.ts'
 import { FollowedSubtree, type SubtreeChanges } from './subtree.ts'
 
-/** The most hidden directories below `/skydns` that are cached. */
+/** The most hidden directories (such as `_tcp`) below `/skydns` that are cached. */
 const HIDDEN_MAX = 1_000
 
 /** @param prefix The directory of the services. */
-export function followedStore(client: ClusterClient, prefix: string, log: AgentLog, cache?: StateCache): DnsStore {
+export function createFollowedStore(
+  client: ClusterClient,
+  prefix: string,
+  log: AgentLog,
+  cache?: StateCache,
+): DnsStore {
   const openSkydns = (signal: AbortSignal, onChange: () => void): SkydnsSource => {
     const hidden = new HiddenDirectories({ client, signal, cache, onChange, cachedMax: HIDDEN_MAX })
-    const above = new HiddenDirectories({ client, signal, cache, onChange, cachedMax: HIDDEN_MAX, isShallow: true })
-    const changed = (changes: SubtreeChanges | undefined): void => {
+    const ancestors = new HiddenDirectories({ client, signal, cache, onChange, cachedMax: HIDDEN_MAX, isShallow: true })
+    const onSubtreeChange = (changes: SubtreeChanges | undefined): void => {
       // Read permission may have been revoked.
-      if (changes === undefined) for (const each of [hidden, above]) each.clear()
+      if (changes === undefined) for (const each of [hidden, ancestors]) each.clear()
       onChange()
     }
-    const subtree = new FollowedSubtree(SKYDNS, { client, log, cache, signal, onChange: changed, isOptional: true })
+    const subtree = new FollowedSubtree(SKYDNS_DIRECTORY, {
+      client,
+      log,
+      cache,
+      signal,
+      onChange: onSubtreeChange,
+      isOptional: true,
+    })
     return {
-      hidden,
-      ancestors: above,
+      hiddenDirectories: hidden,
+      ancestors,
       done: subtree.done,
       get top() {
-        return subtree.top
+        return subtree.root
       },
       get index() {
-        return subtree.isKnown ? subtree.highestIndex : undefined
+        return subtree.hasView ? subtree.highestIndex : undefined
       },
     }
   }

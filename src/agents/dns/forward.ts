@@ -9,7 +9,7 @@ import { createSocket } from 'node:dgram'
 import { connect, isIPv6 } from 'node:net'
 import { type DnsQuestion, HEADER_BYTES } from './question.ts'
 import type { DnsAddress } from './settings.ts'
-import { encodeFrame, FrameDecoder } from './tcp-frames.ts'
+import { DnsFrameDecoder, encodeFrame } from './tcp-frames.ts'
 
 /** The most forwarded queries in flight, each with its own socket. Further queries get SERVFAIL. */
 export const FORWARDED_MAX = 256
@@ -18,7 +18,7 @@ const UPSTREAM_TIMEOUT_MS = 2_000
 
 export class Forwarder {
   readonly #servers: readonly DnsAddress[]
-  readonly #waiting = new Set<AbortController>()
+  readonly #inFlight = new Set<AbortController>()
 
   constructor(servers: readonly DnsAddress[]) {
     this.#servers = servers
@@ -30,15 +30,15 @@ export class Forwarder {
 
   /** Returns undefined if no server responds or too many queries are in flight. Never rejects. */
   async forward(question: DnsQuestion, isTcp: boolean): Promise<Buffer | undefined> {
-    if (this.#waiting.size >= FORWARDED_MAX) return undefined
+    if (this.#inFlight.size >= FORWARDED_MAX) return undefined
     const abortController = new AbortController()
-    this.#waiting.add(abortController)
+    this.#inFlight.add(abortController)
     try {
       for (const server of this.#servers) {
         const packet = Buffer.from(question.packet)
         // A random id and a separate port for each query keep an off-path attacker from forging a response.
         packet.writeUInt16BE(randomInt(2 ** 16), 0)
-        const isResponse = (reply: Buffer): boolean => isResponseTo(reply, packet, question.end)
+        const isResponse = (reply: Buffer): boolean => isResponseTo(reply, packet, question.questionEnd)
         const signal = AbortSignal.any([abortController.signal, AbortSignal.timeout(UPSTREAM_TIMEOUT_MS)])
         const reply = await (isTcp ? overTcp : overUdp)(server, packet, isResponse, signal)
         if (abortController.signal.aborted) return undefined
@@ -48,12 +48,12 @@ export class Forwarder {
       }
       return undefined
     } finally {
-      this.#waiting.delete(abortController)
+      this.#inFlight.delete(abortController)
     }
   }
 
   close(): void {
-    for (const abortController of this.#waiting) abortController.abort()
+    for (const abortController of this.#inFlight) abortController.abort()
   }
 }
 
@@ -96,10 +96,10 @@ const overTcp: UpstreamExchange = ({ host, port }, packet, isResponse, signal) =
   const { promise, resolve } = Promise.withResolvers<Buffer | undefined>()
   const end = (): void => resolve(undefined)
   signal.addEventListener('abort', end, { once: true })
-  const frames = new FrameDecoder()
+  const frames = new DnsFrameDecoder()
   socket.on('error', end).on('close', end)
   socket.on('data', (chunk: Buffer) => {
-    for (const reply of frames.take(chunk)) if (isResponse(reply)) resolve(reply)
+    for (const reply of frames.push(chunk)) if (isResponse(reply)) resolve(reply)
   })
   socket.write(encodeFrame(packet))
   return promise.finally(() => {

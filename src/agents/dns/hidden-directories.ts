@@ -8,11 +8,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { isForbidden } from '../../client/errors.ts'
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
-import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
+import { emptyViewDirectory, type ViewDirectory } from '../../client/watch/view-directories.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { DirectoryReader, SkydnsEntry } from './dns-store.ts'
 
-const FRESH_MS_DEFAULT = 10_000
+const REFRESH_AFTER_MS_DEFAULT = 10_000
 /** How long a query waits for a read. After that it is answered without the directory. */
 const READ_MS_MAX = 1_000
 
@@ -23,7 +23,7 @@ interface CachedDirectory {
   loading?: Promise<SkydnsEntry> | undefined
 }
 
-export interface HiddenOptions {
+export interface HiddenDirectoriesOptions {
   readonly client: Keys
   readonly signal: AbortSignal
   readonly cache?: StateCache | undefined
@@ -32,16 +32,16 @@ export interface HiddenOptions {
   /** Caches only whether a directory exists, and not its contents. */
   readonly isShallow?: boolean
   /** The age at which a directory is reloaded in the background. Defaults to 10 s. */
-  readonly freshMs?: number
+  readonly refreshAfterMs?: number
   /** The most directories cached. The oldest is evicted first. Unlimited by default. */
   readonly cachedMax?: number
 }
 
 export class HiddenDirectories implements DirectoryReader {
-  readonly #options: HiddenOptions
+  readonly #options: HiddenDirectoriesOptions
   readonly #directories = new Map<string, CachedDirectory>()
 
-  constructor(options: HiddenOptions) {
+  constructor(options: HiddenDirectoriesOptions) {
     this.#options = options
   }
 
@@ -56,19 +56,20 @@ export class HiddenDirectories implements DirectoryReader {
   /** Reloads a directory in the background if the cached copy is stale. */
   refresh(path: string): void {
     const cached = this.#directories.get(path)
-    const { freshMs = FRESH_MS_DEFAULT } = this.#options
-    if (cached?.readAtMs !== undefined && performance.now() - cached.readAtMs > freshMs) void this.#load(path, cached)
+    const { refreshAfterMs = REFRESH_AFTER_MS_DEFAULT } = this.#options
+    if (cached?.readAtMs !== undefined && performance.now() - cached.readAtMs > refreshAfterMs)
+      void this.#load(path, cached)
   }
 
   clear(): void {
-    for (const path of this.#directories.keys()) this.#forget(path)
+    for (const path of this.#directories.keys()) this.#evict(path)
   }
 
   #cacheKey(path: string): string {
     return `${this.#options.isShallow === true ? 'shallow' : 'hidden'} ${path}`
   }
 
-  #forget(path: string): void {
+  #evict(path: string): void {
     this.#directories.delete(path)
     this.#options.cache?.set(this.#cacheKey(path), undefined)
   }
@@ -79,7 +80,7 @@ export class HiddenDirectories implements DirectoryReader {
       cached = { entry: this.#options.cache?.get<SkydnsEntry>(this.#cacheKey(path)) }
       this.#directories.set(path, cached)
       const [oldest = path] = this.#directories.keys()
-      if (this.#directories.size > (this.#options.cachedMax ?? Infinity)) this.#forget(oldest)
+      if (this.#directories.size > (this.#options.cachedMax ?? Infinity)) this.#evict(oldest)
     }
     return cached
   }
@@ -110,14 +111,14 @@ export class HiddenDirectories implements DirectoryReader {
   }
 }
 
-function entryOf({ dir, value = '', nodes = [] }: NodeJson): Folder | string {
+function entryOf({ dir, value = '', nodes = [] }: NodeJson): ViewDirectory | string {
   if (dir !== true) return value
-  const folder = emptyFolder()
+  const folder = emptyViewDirectory()
   for (const node of nodes) {
     const name = node.key?.slice(node.key.lastIndexOf('/') + 1) ?? ''
     const entry = entryOf(node)
     if (typeof entry === 'string') folder.values.set(name, entry)
-    else folder.folders.set(name, entry)
+    else folder.subdirectories.set(name, entry)
   }
   return folder
 }

@@ -7,8 +7,8 @@
 
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { DirectoryReader, SkydnsEntry, SkydnsSource } from './dns-store.ts'
-import { type NameMatch, NO_ENDPOINTS, UNKNOWN } from './endpoint.ts'
-import { findSkydns, SKYDNS, type SkyFolder } from './skydns.ts'
+import { INDETERMINATE, type NameMatch, NO_ENDPOINTS } from './endpoint.ts'
+import { findSkydns, SKYDNS_DIRECTORY, type SkydnsDirectory } from './skydns.ts'
 
 /** Any client can query unknown names, and each such query costs a read from the store. */
 const CONCURRENT_READS_MAX = 16
@@ -32,16 +32,16 @@ export class HiddenSkydns {
    */
   find(labels: readonly string[], budget?: ReadBudget): LookupResult | Promise<LookupResult> {
     const parts = labels.toReversed()
-    // A label may have any byte, and must not lead to other keys.
+    // A label may contain any byte. Reject characters such as `/`, which would address other keys.
     if (parts.some((part) => !/^([\w-]+|\*)$/.test(part))) return undefined
     const depth = parts.findLastIndex((part) => part.startsWith('_')) + 1
     if (depth === 0) return this.#findAncestor(parts, this.#knownDepth(parts) + 1)
-    if (this.#readsInFlight >= CONCURRENT_READS_MAX) return UNKNOWN
-    const { hidden } = this.#source()
+    if (this.#readsInFlight >= CONCURRENT_READS_MAX) return INDETERMINATE
+    const { hiddenDirectories } = this.#source()
     const segments = parts.slice(0, depth)
-    return this.#read(hidden, segments, (entry) => {
+    return this.#read(hiddenDirectories, segments, (entry) => {
       const found = entry === undefined ? undefined : findSkydns(treeWith(segments, entry), labels, this.#ttl, budget)
-      if (found !== undefined) return { ...found, refresh: () => hidden.refresh(pathOf(segments)) }
+      if (found !== undefined) return { ...found, refresh: () => hiddenDirectories.refresh(pathOf(segments)) }
       // A hidden directory may also contain subdirectories that were created only for hidden keys.
       return entry === undefined || depth === parts.length ? undefined : this.#findAncestor(parts, parts.length)
     })
@@ -57,40 +57,40 @@ export class HiddenSkydns {
   }
 
   #knownDepth(parts: readonly string[]): number {
-    let folder: SkyFolder | undefined = this.#source().top
-    const unknown = parts.findIndex((part) => {
-      folder = folder?.folders.get(part)
+    let folder: SkydnsDirectory | undefined = this.#source().top
+    const firstMissing = parts.findIndex((part) => {
+      folder = folder?.subdirectories.get(part)
       return folder === undefined
     })
-    return unknown < 0 ? parts.length : unknown
+    return firstMissing < 0 ? parts.length : firstMissing
   }
 
   #read(
     directories: DirectoryReader,
     segments: readonly string[],
-    then: (entry: SkydnsEntry) => LookupResult | Promise<LookupResult>,
+    onEntry: (entry: SkydnsEntry) => LookupResult | Promise<LookupResult>,
   ): LookupResult | Promise<LookupResult> {
     const entry = directories.read(pathOf(segments))
-    if (!(entry instanceof Promise)) return then(entry)
+    if (!(entry instanceof Promise)) return onEntry(entry)
     this.#readsInFlight += 1
-    return entry.then((late) => {
+    return entry.then((loaded) => {
       this.#readsInFlight -= 1
-      return then(late)
+      return onEntry(loaded)
     })
   }
 }
 
 function pathOf(segments: readonly string[]): string {
-  return `${SKYDNS}/${segments.join('/')}`
+  return `${SKYDNS_DIRECTORY}/${segments.join('/')}`
 }
 
 /** Builds a tree that contains only this entry. */
-function treeWith(segments: readonly string[], entry: SkyFolder | string): SkyFolder {
-  return segments.reduceRight<SkyFolder | string>(
+function treeWith(segments: readonly string[], entry: SkydnsDirectory | string): SkydnsDirectory {
+  return segments.reduceRight<SkydnsDirectory | string>(
     (below, part) =>
       typeof below === 'string'
-        ? { folders: new Map(), values: new Map([[part, below]]) }
-        : { folders: new Map([[part, below]]), values: new Map() },
+        ? { subdirectories: new Map(), values: new Map([[part, below]]) }
+        : { subdirectories: new Map([[part, below]]), values: new Map() },
     entry,
-  ) as SkyFolder
+  ) as SkydnsDirectory
 }

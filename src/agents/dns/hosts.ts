@@ -18,7 +18,7 @@ const CACHE_MS_MAX = 300_000
 
 interface CachedLookup {
   readonly addresses: Promise<readonly string[] | undefined>
-  untilMs: number
+  expiresAtMs: number
 }
 
 export class HostResolver {
@@ -36,11 +36,13 @@ export class HostResolver {
   lookUp(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
     const key = `${family} ${host.toLowerCase()}`
     const cached = this.#cache.get(key)
-    if (cached !== undefined && cached.untilMs > performance.now()) return cached.addresses
-    const before = cached?.addresses
+    if (cached !== undefined && cached.expiresAtMs > performance.now()) return cached.addresses
+    const previous = cached?.addresses
     const lookup: CachedLookup = {
-      addresses: this.#resolve(host, family, (untilMs) => (lookup.untilMs = untilMs)).then((found) => found ?? before),
-      untilMs: Infinity,
+      addresses: this.#resolve(host, family, (expiresAtMs) => (lookup.expiresAtMs = expiresAtMs)).then(
+        (found) => found ?? previous,
+      ),
+      expiresAtMs: Infinity,
     }
     this.#cache.delete(key)
     this.#cache.set(key, lookup)
@@ -58,7 +60,7 @@ export class HostResolver {
   async #resolve(
     host: string,
     family: 4 | 6,
-    setExpiry: (untilMs: number) => void,
+    setExpiry: (expiresAtMs: number) => void,
   ): Promise<readonly string[] | undefined> {
     try {
       if (this.#resolver === undefined)
@@ -84,9 +86,9 @@ export class HostResolver {
  */
 function resolveWithSystem(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
   return new Promise((done, failed) => {
-    const timer = setTimeout(() => done(dnsCache.isGone(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
+    const timer = setTimeout(() => done(dnsCache.isNxDomain(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
     dnsCache
-      .lookUp(host)
+      .resolveUncached(host)
       .then((found) => done(found.filter((one) => one.family === family).map(({ address }) => address)), failed)
       .finally(() => clearTimeout(timer))
   })

@@ -20,7 +20,7 @@ export interface DnsQuestion {
   /** The packet as received. */
   readonly packet: Buffer
   /** The offset in the packet at which the question section ends, after its name, type and class. */
-  readonly end: number
+  readonly questionEnd: number
   /** In lower case, without the trailing dot. Empty for the root. */
   readonly name: string
   readonly type: number
@@ -36,7 +36,7 @@ export interface Edns {
 }
 
 /** A query that cannot be answered, with the response code to send. */
-export interface RejectedQuery extends Pick<DnsQuestion, 'packet' | 'end' | 'edns'> {
+export interface RejectedQuery extends Pick<DnsQuestion, 'packet' | 'questionEnd' | 'edns'> {
   readonly rcode: number
 }
 
@@ -50,28 +50,33 @@ export function parseQuestion(packet: Buffer): DnsQuestion | RejectedQuery | und
   if (packet.length < HEADER_BYTES) return undefined
   const flags = packet.readUInt16BE(2)
   if ((flags & RESPONSE_BIT) !== 0) return undefined
-  const refuse = (rcode: number, end = HEADER_BYTES, edns?: Edns): RejectedQuery => ({ packet, end, edns, rcode })
-  if ((flags & OPCODE_MASK) !== 0) return refuse(RCODE.NOTIMP)
+  const reject = (rcode: number, questionEnd = HEADER_BYTES, edns?: Edns): RejectedQuery => ({
+    packet,
+    questionEnd,
+    edns,
+    rcode,
+  })
+  if ((flags & OPCODE_MASK) !== 0) return reject(RCODE.NOTIMP)
   // Expect one question, no answer or authority records, and at most two additional records (EDNS and a signature).
   if (packet.readUInt32BE(4) !== 0x10000 || packet.readUInt16BE(8) !== 0 || packet.readUInt16BE(10) > 2)
-    return refuse(RCODE.FORMERR)
-  const end = endOfQuestion(packet)
+    return reject(RCODE.FORMERR)
+  const questionEnd = endOfQuestion(packet)
   let decoded: DecodedPacket
   try {
-    if (end === undefined) return refuse(RCODE.FORMERR)
+    if (questionEnd === undefined) return reject(RCODE.FORMERR)
     decoded = decode(packet)
   } catch {
-    return refuse(RCODE.FORMERR)
+    return reject(RCODE.FORMERR)
   }
   const [{ name = '.' } = {}] = decoded.questions ?? []
   const options = (decoded.additionals ?? []).filter((record) => record.type === 'OPT')
   const [option] = options
   const edns = option === undefined ? undefined : { bytesMax: option.udpPayloadSize, dnssecOk: option.flag_do }
-  if (options.length > 1) return refuse(RCODE.FORMERR, end)
-  if (option !== undefined && option.ednsVersion !== 0) return refuse(RCODE.BADVERS, end, edns)
-  if (packet.readUInt16BE(end - 2) !== CLASS_IN) return refuse(RCODE.REFUSED, end, edns)
-  const type = packet.readUInt16BE(end - 4)
-  return { packet, end, name: name === '.' ? '' : name.toLowerCase(), type, edns }
+  if (options.length > 1) return reject(RCODE.FORMERR, questionEnd)
+  if (option !== undefined && option.ednsVersion !== 0) return reject(RCODE.BADVERS, questionEnd, edns)
+  if (packet.readUInt16BE(questionEnd - 2) !== CLASS_IN) return reject(RCODE.REFUSED, questionEnd, edns)
+  const type = packet.readUInt16BE(questionEnd - 4)
+  return { packet, questionEnd, name: name === '.' ? '' : name.toLowerCase(), type, edns }
 }
 
 /** Returns undefined unless the packet has a complete question with an uncompressed name, which the reply can echo. */

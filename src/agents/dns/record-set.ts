@@ -9,7 +9,7 @@ import type { DnsRecord } from './record.ts'
 export class RecordSet {
   readonly count: number
   /** For each record, its entry for the additional section. Empty if no record has one. */
-  readonly extras: readonly (Buffer | undefined)[]
+  readonly additionals: readonly (Buffer | undefined)[]
   /** The total size of the records and their additional records. */
   readonly bytes: number
   /** All records, concatenated. A separate buffer for each would take ten times the memory. */
@@ -24,8 +24,10 @@ export class RecordSet {
     this.count = records.length
     this.#packed = unpooled(Buffer.concat(records.map(({ bytes }) => bytes)))
     for (const { bytes } of records) this.#starts.push((this.#starts.at(-1) as number) + bytes.length)
-    this.extras = records.some(({ extra }) => extra !== undefined) ? records.map(({ extra }) => extra) : []
-    this.bytes = records.reduce((sum, { bytes, extra }) => sum + bytes.length + (extra?.length ?? 0), 0)
+    this.additionals = records.some(({ additional }) => additional !== undefined)
+      ? records.map(({ additional }) => additional)
+      : []
+    this.bytes = records.reduce((sum, { bytes, additional }) => sum + bytes.length + (additional?.length ?? 0), 0)
     if (weights.every((weight) => weight === weights[0])) return
     let sum = 0
     this.#cumulativeWeights = weights.map((weight) => {
@@ -55,7 +57,7 @@ export class RecordSet {
    * @param random A number in [0, 1).
    * @param count The number of records that are sent.
    */
-  first(random: number, count: number): number {
+  pickFirstIndex(random: number, count: number): number {
     if (this.#cumulativeWeights === undefined) return Math.floor(random * count)
     const threshold = random * (this.#cumulativeWeights[count - 1] ?? 0)
     let low = 0

@@ -5,13 +5,13 @@
 import { type Answer as AnyRecord, encode } from 'dns-packet'
 
 /** The codes of the supported record types. Source: RFC 1035, 3.2.2; 3596; 2782. */
-export const TYPE = { a: 1, ns: 2, cname: 5, soa: 6, txt: 16, aaaa: 28, srv: 33, any: 255 } as const
+export const RECORD_TYPE = { a: 1, ns: 2, cname: 5, soa: 6, txt: 16, aaaa: 28, srv: 33, any: 255 } as const
 
 /** An encoded record. */
 export interface DnsRecord {
   readonly bytes: Buffer
   /** The address record of the name that this record refers to, for the additional section. */
-  readonly extra?: Buffer | undefined
+  readonly additional?: Buffer | undefined
 }
 
 /** Bytes before the first record of a packet without questions. */
@@ -25,7 +25,7 @@ const NAME_BYTES_MAX = 255
 const STRING_BYTES_MAX = 255
 
 /** Encodes a record. The name `'.'` is a placeholder for the queried name. */
-export function recordBytes(record: AnyRecord): Buffer {
+export function encodeRecord(record: AnyRecord): Buffer {
   const bytes = encode({ type: 'response', answers: [record] }).subarray(HEADER_BYTES)
   return record.name === '.' ? Buffer.concat([QNAME_POINTER, bytes.subarray(1)]) : bytes
 }
@@ -51,7 +51,7 @@ export function isDnsName(name: string): boolean {
 /** Encodes an IP address as a label, as Consul does: `0a000005` is 10.0.0.5. */
 export function labelOfAddress(address: string): string {
   const type = address.includes(':') ? 'AAAA' : 'A'
-  const bytes = recordBytes({ type, name: '.', data: address })
+  const bytes = encodeRecord({ type, name: '.', data: address })
   return bytes.subarray(type === 'A' ? -4 : -16).toString('hex')
 }
 

@@ -40,29 +40,32 @@ const EDNS_BAD_VERSION = ednsRecord(false, RCODE.BADVERS >> 4)
 function ednsRecord(dnssecOk: boolean, extendedRcode: number): Buffer {
   const flags = dnssecOk ? 0x8000 : 0
   const record = { type: 'OPT', name: '.', udpPayloadSize: EDNS_PAYLOAD_BYTES, flags, extendedRcode } as const
-  const whole = { ...record, ednsVersion: 0, flag_do: dnssecOk, options: [] }
-  return encode({ type: 'response', additionals: [whole] }).subarray(HEADER_BYTES)
+  const fullRecord = { ...record, ednsVersion: 0, flag_do: dnssecOk, options: [] }
+  return encode({ type: 'response', additionals: [fullRecord] }).subarray(HEADER_BYTES)
 }
 
 /** Builds an authoritative reply, with records or with a negative answer. */
 export function writeReply(question: DnsQuestion, answer: DnsAnswer, options: ReplyOptions): Buffer {
-  const { packet, end, edns } = question
+  const { packet, questionEnd, edns } = question
   const { bytesMax, maySetTruncated, isRecursionAvailable, random } = options
   const { rcode, sets, authority } = answer
   const optRecord = edns === undefined ? undefined : EDNS_RECORD[edns.dnssecOk ? 1 : 0]
-  const whole = sets.reduce((sum, { bytes }) => sum + bytes, end + (authority?.length ?? 0) + (optRecord?.length ?? 0))
-  const reply = Buffer.allocUnsafe(Math.min(whole, bytesMax))
+  const totalBytes = sets.reduce(
+    (sum, { bytes }) => sum + bytes,
+    questionEnd + (authority?.length ?? 0) + (optRecord?.length ?? 0),
+  )
+  const reply = Buffer.allocUnsafe(Math.min(totalBytes, bytesMax))
   const capacity = reply.length - (optRecord?.length ?? 0)
-  packet.copy(reply, 0, 0, end)
-  let at = end
+  packet.copy(reply, 0, 0, questionEnd)
+  let at = questionEnd
   let answers = 0
   let isTruncated = false
-  const extras: Buffer[] = []
+  const additionalRecords: Buffer[] = []
   for (const set of sets) {
     // Always send the same subset, varying only its order: HAProxy removes every server that is missing from an answer.
     const count = set.countThatFit(capacity - at)
-    at += set.copy(reply, at, set.first(random, count), count)
-    for (const extra of set.extras.slice(0, count)) if (extra !== undefined) extras.push(extra)
+    at += set.copy(reply, at, set.pickFirstIndex(random, count), count)
+    for (const extra of set.additionals.slice(0, count)) if (extra !== undefined) additionalRecords.push(extra)
     answers += count
     isTruncated = count < set.count
     if (isTruncated) break
@@ -73,7 +76,7 @@ export function writeReply(question: DnsQuestion, answer: DnsAnswer, options: Re
     authorities = 1
   }
   let additionals = 0
-  for (const extra of extras) {
+  for (const extra of additionalRecords) {
     // Additional records only save the client a query. The answer is complete without them.
     if (isTruncated || at + extra.length > capacity) break
     at += extra.copy(reply, at)
@@ -90,13 +93,13 @@ export function writeReply(question: DnsQuestion, answer: DnsAnswer, options: Re
 
 /** Builds a reply that carries only a response code. Apart from the EDNS record, it is never longer than the query. */
 export function writeErrorReply(
-  { packet, end, edns }: Pick<DnsQuestion, 'packet' | 'end' | 'edns'>,
+  { packet, questionEnd, edns }: Pick<DnsQuestion, 'packet' | 'questionEnd' | 'edns'>,
   rcode: number,
 ): Buffer {
   const optRecord = rcode === RCODE.BADVERS ? EDNS_BAD_VERSION : EDNS_RECORD[0]
-  const added = edns === undefined || optRecord === undefined ? Buffer.alloc(0) : optRecord
-  const reply = Buffer.concat([packet.subarray(0, end), added])
-  writeHeader(reply, packet, rcode & 0xf, [end > HEADER_BYTES ? 1 : 0, 0, 0, added.length > 0 ? 1 : 0])
+  const optBytes = edns === undefined || optRecord === undefined ? Buffer.alloc(0) : optRecord
+  const reply = Buffer.concat([packet.subarray(0, questionEnd), optBytes])
+  writeHeader(reply, packet, rcode & 0xf, [questionEnd > HEADER_BYTES ? 1 : 0, 0, 0, optBytes.length > 0 ? 1 : 0])
   return reply
 }
 

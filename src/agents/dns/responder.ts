@@ -21,15 +21,15 @@ const TCP_BYTES_MAX = 65_535
 export interface ResponderOptions {
   readonly zone: Zone
   readonly forwarder: Forwarder
-  readonly settings: Pick<DnsSettings, 'forwardFor' | 'privateInfixes'>
+  readonly settings: Pick<DnsSettings, 'forwardFor' | 'unforwardedSubstrings'>
   readonly log: AgentLog
-  readonly isTooOld?: (() => boolean) | undefined
+  readonly isStale?: (() => boolean) | undefined
 }
 
 export class Responder {
   readonly #options: ResponderOptions
-  #hasFailed = false
-  #hasRefused = false
+  #hasLoggedError = false
+  #hasLoggedRefusal = false
 
   constructor(options: ResponderOptions) {
     this.#options = options
@@ -57,26 +57,26 @@ export class Responder {
     const { zone } = this.#options
     const domain = zone.domainOf(question.name)
     if (domain === undefined) return this.#forward(question, from, isTcp, to)
-    if (this.#options.isTooOld?.() === true) return writeErrorReply(question, RCODE.SERVFAIL)
+    if (this.#options.isStale?.() === true) return writeErrorReply(question, RCODE.SERVFAIL)
     const answer = zone.resolve({ name: question.name, domain, type: question.type }, to)
-    if (answer instanceof Promise) return answer.then((late) => this.#write(question, late, from, isTcp, to))
+    if (answer instanceof Promise) return answer.then((resolved) => this.#write(question, resolved, from, isTcp, to))
     return this.#write(question, answer, from, isTcp, to)
   }
 
   #forward(question: DnsQuestion, from: string, isTcp: boolean, to: string): Buffer | Promise<Buffer> {
     const { forwarder, settings, log } = this.#options
     if (!this.#mayForward(from, to)) {
-      if (forwarder.isEnabled && !this.#hasRefused)
+      if (forwarder.isEnabled && !this.#hasLoggedRefusal)
         log.warn(
           { client: from },
           'not forwarding for another machine: name its subnet in --forward-for or --dns-forward-for',
         )
-      this.#hasRefused = true
+      this.#hasLoggedRefusal = true
       return writeErrorReply(question, RCODE.REFUSED)
     }
     // Resolvers append their search domains to a name that has no addresses. Forwarding such a name would leak it upstream, where a
     // wildcard might match it.
-    if (settings.privateInfixes.some((infix) => question.name.includes(infix)))
+    if (settings.unforwardedSubstrings.some((infix) => question.name.includes(infix)))
       return writeErrorReply(question, RCODE.NXDOMAIN)
     return forwarder.forward(question, isTcp).then((reply) => reply ?? writeErrorReply(question, RCODE.SERVFAIL))
   }
@@ -99,8 +99,8 @@ export class Responder {
 
   /** An internal error fails only this query. Only the first such error is logged. */
   #onError(question: DnsQuestion | RejectedQuery | undefined, error: unknown): Buffer | undefined {
-    if (!this.#hasFailed) this.#options.log.warn({ err: error }, 'a DNS query could not be answered')
-    this.#hasFailed = true
+    if (!this.#hasLoggedError) this.#options.log.warn({ err: error }, 'a DNS query could not be answered')
+    this.#hasLoggedError = true
     return question === undefined ? undefined : writeErrorReply(question, RCODE.SERVFAIL)
   }
 }

@@ -5,54 +5,54 @@
  */
 
 import type { AgentLog } from '../log.ts'
-import { ADDRESSES_MAX } from './datagrams.ts'
 import type { DnsStore, ServiceSource, SkydnsSource } from './dns-store.ts'
 import { FORWARDED_MAX, Forwarder } from './forward.ts'
 import { HiddenSkydns } from './hidden-skydns.ts'
 import { HostResolver } from './hosts.ts'
 import { Responder } from './responder.ts'
 import { ServiceNames } from './services.ts'
-import { type DnsAddress, type DnsSettings, isAnyAddress } from './settings.ts'
+import { type DnsAddress, type DnsSettings, isWildcardAddress } from './settings.ts'
 import { CONNECTIONS_MAX, DnsSockets } from './sockets.ts'
+import { UDP_SOCKETS_MAX } from './udp-listener.ts'
 import { Zone } from './zone.ts'
 
-/** Returns the most file descriptors that the DNS server can use, so that the rest of the process can leave room for them. */
+/** Returns the most file descriptors that the DNS server can use, so that the rest of the process can reserve them. */
 export function dnsFilesMax({ listen, forward }: Pick<DnsSettings, 'listen' | 'forward'>): number {
-  const ownSockets = listen.filter(({ host }) => isAnyAddress(host)).length * ADDRESSES_MAX
-  return listen.length * (CONNECTIONS_MAX + 2) + ownSockets + (forward.length === 0 ? 0 : FORWARDED_MAX)
+  const udpSockets = listen.filter(({ host }) => isWildcardAddress(host)).length * UDP_SOCKETS_MAX
+  return listen.length * (CONNECTIONS_MAX + 2) + udpSockets + (forward.length === 0 ? 0 : FORWARDED_MAX)
 }
 
 export class DnsServer {
   readonly #shutdown: AbortController
   readonly #sockets: readonly DnsSockets[]
-  readonly #followers: readonly Promise<void>[]
+  readonly #sourcesDone: readonly Promise<void>[]
   readonly #forwarder: Forwarder
   readonly #hosts: HostResolver
 
   private constructor(
     shutdown: AbortController,
     sockets: readonly DnsSockets[],
-    followers: readonly Promise<void>[],
+    sourcesDone: readonly Promise<void>[],
     forwarder: Forwarder,
     hosts: HostResolver,
   ) {
     this.#shutdown = shutdown
     this.#sockets = sockets
-    this.#followers = followers
+    this.#sourcesDone = sourcesDone
     this.#forwarder = forwarder
     this.#hosts = hosts
   }
 
   /**
    * Starts listening immediately. Until the store has been read, names in our domains get SERVFAIL, and clients retry.
-   * @param isTooOld While it returns true, names in our domains get SERVFAIL, so that resolvers try their next server.
+   * @param isStale While it returns true, names in our domains get SERVFAIL, so that resolvers try their next server.
    * @throws DnsError `MUSTER_DNS_LISTEN`
    */
   static async open(
     settings: DnsSettings,
     store: DnsStore,
     log: AgentLog,
-    isTooOld?: () => boolean,
+    isStale?: () => boolean,
   ): Promise<DnsServer> {
     const shutdown = new AbortController()
     const { ttl, forward } = settings
@@ -72,7 +72,7 @@ export class DnsServer {
       },
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
-    const responder = new Responder({ zone, forwarder, settings, log, isTooOld })
+    const responder = new Responder({ zone, forwarder, settings, log, isStale })
     const sockets: DnsSockets[] = []
     try {
       for (const address of settings.listen) sockets.push(await DnsSockets.open(address, responder))
@@ -100,6 +100,6 @@ export class DnsServer {
     this.#shutdown.abort()
     this.#forwarder.close()
     this.#hosts.close()
-    await Promise.all([...this.#sockets.map((each) => each.close()), ...this.#followers])
+    await Promise.all([...this.#sockets.map((each) => each.close()), ...this.#sourcesDone])
   }
 }

@@ -24,14 +24,14 @@ const CASE_VARIANTS_MAX = 16
 /** The longest name that a query can contain. */
 const NAME_CHARS_MAX = 253
 
-type InstanceList = readonly ServiceInstance[]
+type Instances = readonly ServiceInstance[]
 
 /** One way to parse a DNS name into a service and a filter for its instances. */
 interface Interpretation {
   /** The service names as spelled in the store. Names that differ only in case are merged. */
   readonly services: readonly string[]
   /** Returns undefined if the name does not exist, and an empty list if it is only an ancestor of an existing name. */
-  choose(instances: InstanceList): InstanceList | undefined
+  choose(instances: Instances): Instances | undefined
 }
 
 interface NameTable {
@@ -72,7 +72,7 @@ export class ServiceNames {
     const source = this.#source()
     const interpretations = this.#interpret(labels)
     const names = interpretations.flatMap(({ services }) => services)
-    const toMatch = (lists: readonly InstanceList[]): NameMatch | undefined => {
+    const toMatch = (lists: readonly Instances[]): NameMatch | undefined => {
       let exists = this.#isAncestor(labels)
       for (const { services, choose } of interpretations) {
         const instances = services.flatMap((name) => lists[names.indexOf(name)] ?? [])
@@ -87,7 +87,7 @@ export class ServiceNames {
     const lists = names.map((name) => source.instances(name, budget))
     return lists.some((list) => list instanceof Promise)
       ? Promise.all(lists).then(toMatch)
-      : toMatch(lists as InstanceList[])
+      : toMatch(lists as Instances[])
   }
 
   #interpret(labels: readonly string[]): readonly Interpretation[] {
@@ -143,17 +143,19 @@ export class ServiceNames {
   }
 }
 
-function filterByProtocol(instances: InstanceList, protocol: string): InstanceList | undefined {
+function filterByProtocol(instances: Instances, protocol: string): Instances | undefined {
   const chosen = instances.filter((one) => one.proto === protocol || hasTag(one, protocol))
   return chosen.length > 0 ? chosen : undefined
 }
 
 /** Selects instances by id, or by tag if no id matches. */
-function filterByIdOrTag(instances: InstanceList, idOrTag: string): InstanceList | undefined {
+function filterByIdOrTag(instances: Instances, idOrTag: string): Instances | undefined {
   const byId = instances.filter(({ id }) => id.toLowerCase() === idOrTag || toDnsLabel(id) === idOrTag)
   const chosen = byId.length > 0 ? byId : instances.filter((one) => hasTag(one, idOrTag))
-  const isBelow = (word: string): boolean => word.toLowerCase().endsWith(`.${idOrTag}`)
-  return chosen.length > 0 || instances.some(({ id, tags }) => isBelow(id) || tags.some(isBelow)) ? chosen : undefined
+  const isSubdomain = (word: string): boolean => word.toLowerCase().endsWith(`.${idOrTag}`)
+  return chosen.length > 0 || instances.some(({ id, tags }) => isSubdomain(id) || tags.some(isSubdomain))
+    ? chosen
+    : undefined
 }
 
 function hasTag({ tags }: ServiceInstance, idOrTag: string): boolean {

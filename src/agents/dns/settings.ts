@@ -4,7 +4,7 @@
 import { type BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { parseAddress } from '../../catalog/names.ts'
-import { resolveAnnounceOptions } from '../../catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../catalog/settings.ts'
 import { parseSubnet } from '../../platform/subnet.ts'
 import { PRIVATE_NETWORKS } from './client-address.ts'
 import { DnsError } from './errors.ts'
@@ -44,7 +44,7 @@ export interface DnsSettings {
   /** The subnets that may use forwarding, in addition to this machine. */
   readonly forwardFor: readonly BlockList[]
   /** A name that contains one of these is not forwarded. */
-  readonly privateInfixes: readonly string[]
+  readonly unforwardedSubstrings: readonly string[]
   /** Whole seconds. */
   readonly ttl: number
   readonly prefix: string
@@ -59,26 +59,33 @@ const TTL_MS_MAX = 86_400_000
 export function resolveDnsSettings(raw: RawDnsSettings): DnsSettings {
   const listen = parseList(raw.listen || `127.0.0.1:${DNS_PORT}`).map((text) => parseDnsAddress(text))
   const forward = parseList(raw.forward ?? '').map((text) => parseDnsAddress(text))
-  const loop = forward.find(({ host, port }) => listen.some((own) => own.port === port && listensOn(own.host, host)))
-  if (loop !== undefined)
-    throw badSettingsError(`queries for ${loop.host}:${loop.port} would come back here: name another server`)
+  const loopingServer = forward.find(({ host, port }) =>
+    listen.some((own) => own.port === port && listensOn(own.host, host)),
+  )
+  if (loopingServer !== undefined)
+    throw badSettingsError(
+      `queries for ${loopingServer.host}:${loopingServer.port} would come back here: name another server`,
+    )
   const forwardFor = parseList(raw.forwardFor ?? '').map(parseClientSubnet)
   const domains = parseList(raw.domain || 'muster').map(parseDomain)
   const datacenter = parseDomain(raw.datacenter || 'dc1')
   const { ttlMs = TTL_MS_DEFAULT } = raw
   if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
     throw badSettingsError(`a time to live of ${ttlMs} ms: expected at most a day`)
-  const { prefix } = resolveAnnounceOptions({ layouts: ['registrator'], ...(raw.prefix ? { prefix: raw.prefix } : {}) })
+  const { prefix } = resolveRegistrationOptions({
+    layouts: ['registrator'],
+    ...(raw.prefix ? { prefix: raw.prefix } : {}),
+  })
   // Sort the longest first, or `local` would always match before `skydns.local`.
-  const inOrder = domains.toSorted((one, other) => other.length - one.length)
+  const longestFirst = domains.toSorted((one, other) => other.length - one.length)
   const infixes = domains.flatMap((domain) => [`.service.${domain}.`, `.service.${datacenter}.${domain}.`])
-  const privateInfixes = raw.forwardServiceNames === true ? [] : infixes
+  const unforwardedSubstrings = raw.forwardServiceNames === true ? [] : infixes
   return {
     listen,
     forward,
     forwardFor,
-    privateInfixes,
-    domains: inOrder,
+    unforwardedSubstrings,
+    domains: longestFirst,
     datacenter,
     ttl: Math.round(ttlMs / 1000),
     prefix,
@@ -96,14 +103,14 @@ function parseList(text: string): readonly string[] {
 function parseDnsAddress(text: string): DnsAddress {
   const bare = text.replace(/^\[(.*)\]$/, '$1')
   if (isIP(bare) !== 0) return { host: bare, port: DNS_PORT }
-  const whole = text.startsWith(':') ? `127.0.0.1${text}` : text
-  const isAny = whole.endsWith(':0')
-  const address = parseAddress(isAny ? `${whole.slice(0, -1)}1` : whole)
+  const withHost = text.startsWith(':') ? `127.0.0.1${text}` : text
+  const isAnyPort = withHost.endsWith(':0')
+  const address = parseAddress(isAnyPort ? `${withHost.slice(0, -1)}1` : withHost)
   if (address !== undefined && address.host === 'localhost')
-    return { host: '127.0.0.1', port: isAny ? 0 : address.port }
+    return { host: '127.0.0.1', port: isAnyPort ? 0 : address.port }
   if (address === undefined || isIP(address.host) === 0)
     throw badSettingsError(`"${text}" is not a DNS address: expected an IP address, with :PORT where it is not 53`)
-  return { host: address.host, port: isAny ? 0 : address.port }
+  return { host: address.host, port: isAnyPort ? 0 : address.port }
 }
 
 function parseClientSubnet(text: string): BlockList {
@@ -121,13 +128,13 @@ function parseDomain(text: string): string {
 }
 
 /** Whether the host is a wildcard address, such as `0.0.0.0` or `::`. */
-export function isAnyAddress(host: string): boolean {
+export function isWildcardAddress(host: string): boolean {
   return /^[0.:]+$/.test(host)
 }
 
 function listensOn(own: string, other: string): boolean {
   if (own === other) return true
-  return isAnyAddress(own) && isIP(own) === isIP(other) && (other.startsWith('127.') || isLocalAddress(other))
+  return isWildcardAddress(own) && isIP(own) === isIP(other) && (other.startsWith('127.') || isLocalAddress(other))
 }
 
 function isLocalAddress(host: string): boolean {

@@ -8,7 +8,7 @@ import { isIP } from 'node:net'
 import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { DnsEndpoint, NameMatch } from './endpoint.ts'
 
-export const SKYDNS = '/skydns'
+export const SKYDNS_DIRECTORY = '/skydns'
 
 /** The most records for one name. Further records are omitted. */
 const RECORDS_MAX = 10_000
@@ -19,9 +19,9 @@ const WEIGHT_DEFAULT = 100
 /** Source: RFC 2181, 8. */
 const TTL_MAX = 2 ** 31 - 1
 
-/** A directory. Each child is in either `folders` or `values`. */
-export interface SkyFolder {
-  readonly folders: ByName<SkyFolder>
+/** A directory. Each child is in either `subdirectories` or `values`. */
+export interface SkydnsDirectory {
+  readonly subdirectories: ByName<SkydnsDirectory>
   readonly values: ByName<string>
 }
 
@@ -44,19 +44,19 @@ interface SkyRecord extends DnsEndpoint {
  * @returns Undefined if the name does not exist.
  */
 export function findSkydns(
-  top: SkyFolder,
+  top: SkydnsDirectory,
   labels: readonly string[],
   ttl: number,
   budget?: ReadBudget,
 ): NameMatch | undefined {
   const parts = labels.toReversed()
-  const star = parts.findIndex(isWildcard)
+  const wildcardAt = parts.findIndex(isWildcard)
   let folder = top
-  for (const [at, part] of parts.slice(0, star < 0 ? parts.length : star).entries()) {
-    const below = folder.folders.get(part)
+  for (const [at, part] of parts.slice(0, wildcardAt < 0 ? parts.length : wildcardAt).entries()) {
+    const below = folder.subdirectories.get(part)
     if (below === undefined) {
-      // A record in the place of a directory is the answer, whatever wildcards follow.
-      const value = at === parts.length - 1 || at === star - 1 ? folder.values.get(part) : undefined
+      // If the path ends at a key instead of a directory, that key's record is the answer, whatever wildcards follow.
+      const value = at === parts.length - 1 || at === wildcardAt - 1 ? folder.values.get(part) : undefined
       const record = value === undefined ? undefined : recordOf(parts.slice(0, at + 1), value, ttl)
       return value === undefined ? undefined : toMatch(record === undefined ? [] : [record])
     }
@@ -64,7 +64,12 @@ export function findSkydns(
   }
   const records: SkyRecord[] = []
   const seen = new Set<string>()
-  for (const [path, value] of valuesBelow(folder, parts.slice(0, star < 0 ? parts.length : star), parts, budget)) {
+  for (const [path, value] of valuesBelow(
+    folder,
+    parts.slice(0, wildcardAt < 0 ? parts.length : wildcardAt),
+    parts,
+    budget,
+  )) {
     const record = recordOf(path, value, ttl)
     if (record === undefined) continue
     const { host, port, priority, weight, texts } = record
@@ -74,7 +79,7 @@ export function findSkydns(
     records.push(record)
     if (records.length === RECORDS_MAX) break
   }
-  return records.length === 0 && star >= 0 ? undefined : toMatch(records)
+  return records.length === 0 && wildcardAt >= 0 ? undefined : toMatch(records)
 }
 
 /**
@@ -82,23 +87,23 @@ export function findSkydns(
  * @param parts The segments with which a path must begin. They may include wildcards.
  */
 function* valuesBelow(
-  folder: SkyFolder,
+  folder: SkydnsDirectory,
   path: readonly string[],
   parts: readonly string[],
   budget: ReadBudget | undefined,
 ): Generator<readonly [readonly string[], string]> {
   const part = parts[path.length] ?? '*'
   const sorted = <T>(entries: ByName<T>): readonly (readonly [string, T])[] => {
-    const taken: [string, T][] = []
+    const selected: [string, T][] = []
     for (const name of isWildcard(part) ? entries.keys() : [part]) {
       const entry = entries.get(name)
       if (budget?.take(typeof entry === 'string' ? entry : undefined) === false) break
-      if (entry !== undefined) taken.push([name, entry])
+      if (entry !== undefined) selected.push([name, entry])
     }
-    return taken.sort(([one], [other]) => (one < other ? -1 : 1))
+    return selected.sort(([one], [other]) => (one < other ? -1 : 1))
   }
   if (path.length + 1 >= parts.length) for (const [name, value] of sorted(folder.values)) yield [[...path, name], value]
-  for (const [name, below] of sorted(folder.folders)) yield* valuesBelow(below, [...path, name], parts, budget)
+  for (const [name, below] of sorted(folder.subdirectories)) yield* valuesBelow(below, [...path, name], parts, budget)
 }
 
 function isWildcard(part: string): boolean {
@@ -181,6 +186,6 @@ function stripLabels(labels: readonly string[], count: number): readonly string[
 }
 
 /** 0 counts as unset, as in Go. */
-function positiveIntegerOr(field: unknown, otherwise: number, max = 65_535): number {
-  return Number.isInteger(field) && (field as number) > 0 && (field as number) <= max ? (field as number) : otherwise
+function positiveIntegerOr(field: unknown, fallback: number, max = 65_535): number {
+  return Number.isInteger(field) && (field as number) > 0 && (field as number) <= max ? (field as number) : fallback
 }

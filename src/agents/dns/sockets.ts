@@ -1,7 +1,7 @@
 /**
  * Listens on one address over both UDP and TCP, and manages the TCP connections and their limits.
  *
- * `datagrams.ts` handles UDP, and `responder.ts` builds the replies.
+ * `udp-listener.ts` handles UDP, and `responder.ts` builds the replies.
  */
 
 import { once } from 'node:events'
@@ -9,11 +9,11 @@ import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from
 import process from 'node:process'
 import { formatAddress } from '../../catalog/names.ts'
 import { messageOf } from '../../platform/coded-error.ts'
-import { UdpListener } from './datagrams.ts'
 import { DnsError } from './errors.ts'
 import type { Responder } from './responder.ts'
 import type { DnsAddress } from './settings.ts'
-import { encodeFrame, FrameDecoder } from './tcp-frames.ts'
+import { DnsFrameDecoder, encodeFrame } from './tcp-frames.ts'
+import { UdpListener } from './udp-listener.ts'
 
 /** The most TCP connections. Further connections are closed immediately. */
 export const CONNECTIONS_MAX = 128
@@ -22,7 +22,7 @@ const IDLE_MS = 10_000
 /** A query holds only one name and some options. */
 const QUESTION_BYTES_MAX = 4_096
 /** Reading from a connection pauses at this many pending queries, or at `UNREAD_BYTES_MAX` of unsent replies. */
-const WAITING_MAX = 64
+const PENDING_MAX = 64
 const UNREAD_BYTES_MAX = 256 * 1024
 /** Attempts to find a port that is free for both TCP and UDP. */
 const TRIES_MAX = 20
@@ -76,26 +76,26 @@ export class DnsSockets {
     this.#connections.add(socket)
     socket.setTimeout(IDLE_MS, () => socket.destroy())
     const from = socket.remoteAddress ?? ''
-    const frames = new FrameDecoder(QUESTION_BYTES_MAX)
+    const frames = new DnsFrameDecoder(QUESTION_BYTES_MAX)
     const questions: Buffer[] = []
-    let waiting = 0
+    let pending = 0
     socket.on('close', () => {
       this.#connections.delete(socket)
       questions.length = 0
     })
     const send = (reply: Buffer | undefined): void => {
-      waiting -= 1
+      pending -= 1
       if (reply !== undefined && socket.writable) socket.write(encodeFrame(reply), processQueue)
     }
     /** Applies backpressure: one chunk may hold thousands of queries, each with a large reply. */
     const processQueue = (): void => {
-      while (waiting < WAITING_MAX && socket.writableLength < UNREAD_BYTES_MAX) {
+      while (pending < PENDING_MAX && socket.writableLength < UNREAD_BYTES_MAX) {
         const question = questions.shift()
         if (question === undefined) {
           socket.resume()
           return
         }
-        waiting += 1
+        pending += 1
         const reply = this.#responder.respond(question, from, true, socket.localAddress)
         if (reply instanceof Promise) void reply.then(send).then(processQueue)
         else send(reply)
@@ -104,7 +104,7 @@ export class DnsSockets {
     }
     socket.on('data', (chunk: Buffer) => {
       try {
-        questions.push(...frames.take(chunk))
+        questions.push(...frames.push(chunk))
         processQueue()
       } catch {
         // The frame is too long to be a query.
@@ -120,10 +120,10 @@ function codeOf(error: unknown): unknown {
 
 function listenErrorMessage(address: DnsAddress, error: unknown): string {
   const code = codeOf(error)
-  const at = `cannot serve DNS at ${formatAddress(address)}`
+  const prefix = `cannot serve DNS at ${formatAddress(address)}`
   if (code === 'EACCES')
-    return `${at}: this user may not use ports below 1024. Use another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
-  if (code === 'EADDRINUSE') return `${at}: another program listens there. Stop it, or use another address`
-  if (code === 'EADDRNOTAVAIL') return `${at}: this machine does not have that address`
-  return `${at}: ${messageOf(error)}`
+    return `${prefix}: this user may not use ports below 1024. Use another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
+  if (code === 'EADDRINUSE') return `${prefix}: another program listens there. Stop it, or use another address`
+  if (code === 'EADDRNOTAVAIL') return `${prefix}: this machine does not have that address`
+  return `${prefix}: ${messageOf(error)}`
 }

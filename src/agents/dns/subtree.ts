@@ -11,8 +11,8 @@ import { FollowedDirectory } from '../../catalog/followed-directory.ts'
 import type { ApiError } from '../../client/errors.ts'
 import { isForbidden } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys/keys.ts'
-import type { Folder } from '../../client/watch/view-folders.ts'
-import { emptyFolder } from '../../client/watch/view-folders.ts'
+import type { ViewDirectory } from '../../client/watch/view-directories.ts'
+import { emptyViewDirectory } from '../../client/watch/view-directories.ts'
 import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
@@ -22,8 +22,9 @@ import { isDenied } from './errors.ts'
 
 /** How long to wait before retrying after a refusal. */
 const RETRY_INTERVAL_MS = 10_000
-const DENIED = 'names below this directory are not answered: log in as a user who may read it, or let guests read it'
-const FAILED = 'this directory cannot be read: its names stay as they were'
+const DENIED_MESSAGE =
+  'names below this directory are not answered: log in as a user who may read it, or let guests read it'
+const FAILED_MESSAGE = 'this directory cannot be read: its names stay as they were'
 
 export interface SubtreeChanges {
   /** The directories that changed, as paths relative to the root of the subtree. */
@@ -38,8 +39,8 @@ export interface SubtreeOptions {
   readonly signal: AbortSignal
   readonly cache?: StateCache | undefined
   /**
-   * Set for a directory that many users may not read. Queries for other names then do not wait until a leaderless cluster can confirm the
-   * denial.
+   * Set for a directory that many users lack permission to read. If a cluster without a leader cannot confirm the denial, the directory
+   * counts as empty, so that queries for other names can be answered.
    */
   readonly isOptional?: boolean
   /** Called with undefined if anything may have changed. */
@@ -57,14 +58,14 @@ export class FollowedSubtree extends FollowedDirectory {
     this.done = this.#run(options)
   }
 
-  async #startFrom(cache: StateCache, signal: AbortSignal, onChange: SubtreeOptions['onChange']): Promise<void> {
+  async #fallBackToCache(cache: StateCache, signal: AbortSignal, onChange: SubtreeOptions['onChange']): Promise<void> {
     await pause(CACHE_FALLBACK_MS, signal)
-    const cached = cache.get<{ readonly top: Folder; readonly index: number }>(this.path)
-    if (this.isKnown || cached === undefined || signal.aborted) return
-    cache.logUse()
-    this.top = cached.top
+    const cached = cache.get<{ readonly top: ViewDirectory; readonly index: number }>(this.path)
+    if (this.hasView || cached === undefined || signal.aborted) return
+    cache.logFallbackOnce()
+    this.root = cached.top
     this.highestIndex = cached.index
-    this.isKnown = true
+    this.hasView = true
     onChange(undefined)
   }
 
@@ -74,7 +75,7 @@ export class FollowedSubtree extends FollowedDirectory {
     const listener: FollowListener = {
       onView: ({ fresh, events, index }, isStructural) => {
         loggedReason = undefined
-        cache?.set(directory, { top: this.top, index })
+        cache?.set(directory, { top: this.root, index })
         this.highestIndex = Math.max(this.highestIndex, index)
         const from = directory === '/' ? 1 : directory.length + 1
         const folders = events.map(({ node: { key = '/' } }) => key.slice(from, key.lastIndexOf('/')))
@@ -87,24 +88,25 @@ export class FollowedSubtree extends FollowedDirectory {
     }
     const onContact = (failure: Error | undefined): void => {
       if (isOptional === true && cache?.get(directory) === undefined)
-        this.isKnown ||= failure?.message.includes(ACCESS_UNCONFIRMED) === true
+        this.hasView ||= failure?.message.includes(ACCESS_UNCONFIRMED) === true
     }
-    if (cache !== undefined) void this.#startFrom(cache, signal, onChange)
+    if (cache !== undefined) void this.#fallBackToCache(cache, signal, onChange)
     while (!signal.aborted) {
       try {
         await this.follow(client, { signal, onContact }, listener)
       } catch (error) {
         if (signal.aborted) return
         // If the server gives no reason for the denial, the directory counts as empty only if it has never been read.
-        const isNew = !this.isKnown && cache?.get(directory) === undefined
-        const isEmpty = isForbidden(error) || (isNew && isDenied(error) && (error as ApiError).login !== 'refused')
+        const wasNeverRead = !this.hasView && cache?.get(directory) === undefined
+        const isEmpty =
+          isForbidden(error) || (wasNeverRead && isDenied(error) && (error as ApiError).login !== 'refused')
         const reason = messageOf(error)
-        if (reason !== loggedReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
+        if (reason !== loggedReason) log.warn({ directory, reason }, isEmpty ? DENIED_MESSAGE : FAILED_MESSAGE)
         loggedReason = reason
-        this.isKnown ||= isEmpty || (isNew && !isDenied(error))
+        this.hasView ||= isEmpty || (wasNeverRead && !isDenied(error))
         if (isEmpty) {
-          cache?.set(directory, { top: emptyFolder(), index: this.highestIndex })
-          this.top = emptyFolder()
+          cache?.set(directory, { top: emptyViewDirectory(), index: this.highestIndex })
+          this.root = emptyViewDirectory()
           onChange(undefined)
         }
       }

@@ -4,7 +4,7 @@
 
 const LENGTH_BYTES = 2
 
-export class FrameDecoder {
+export class DnsFrameDecoder {
   readonly #bytesMax: number
   #rest: Buffer = Buffer.alloc(0)
 
@@ -16,7 +16,7 @@ export class FrameDecoder {
    * Adds a chunk and returns the packets that are now complete.
    * @throws RangeError if a packet exceeds the size limit.
    */
-  take(chunk: Buffer): readonly Buffer[] {
+  push(chunk: Buffer): readonly Buffer[] {
     let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])
     const packets: Buffer[] = []
     while (rest.length >= LENGTH_BYTES) {

@@ -8,19 +8,27 @@ import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hasZone, isHost } from '../../catalog/names.ts'
 import { ReadBudget } from '../../catalog/read-budget.ts'
-import { AddressResolver, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
+import { AddressResolver, type AddressSources, cnameRecordSet, cnameTargetOf } from './addresses.ts'
 import type { ReadScheduler } from './dns-store.ts'
-import { type DnsEndpoint, type NameMatch, NO_ENDPOINTS, UNKNOWN } from './endpoint.ts'
+import { type DnsEndpoint, INDETERMINATE, type NameMatch, NO_ENDPOINTS } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'
 import { RCODE } from './question.ts'
-import { addressOfLabel, type DnsRecord, isDnsName, labelOfAddress, recordBytes, TYPE, txtStrings } from './record.ts'
+import {
+  addressOfLabel,
+  type DnsRecord,
+  encodeRecord,
+  isDnsName,
+  labelOfAddress,
+  RECORD_TYPE,
+  txtStrings,
+} from './record.ts'
 import { RecordSet } from './record-set.ts'
 import type { DnsAnswer } from './reply.ts'
 import type { ServiceNames } from './services.ts'
-import { isAnyAddress } from './settings.ts'
-import { findSkydns, type SkyFolder } from './skydns.ts'
+import { isWildcardAddress } from './settings.ts'
+import { findSkydns, type SkydnsDirectory } from './skydns.ts'
 
-/** How often hidden data that no watch covers is refreshed while its name is being queried. */
+/** How often hidden directories (such as `_tcp`), which no watch covers, are reloaded while their name is being queried. */
 const REFRESH_INTERVAL_MS = 5_000
 /** The limits of the answer cache. The whole cache is cleared when either is exceeded. */
 const ANSWERS_MAX = 10_000
@@ -43,12 +51,12 @@ export interface ZoneSettings {
 export interface ZoneSources {
   readonly services: ServiceNames
   /** Returns the contents of `/skydns`. */
-  readonly skydns: () => SkyFolder
+  readonly skydns: () => SkydnsDirectory
   readonly scheduler: ReadScheduler | undefined
   readonly hiddenSkydns: HiddenSkydns
   /** Returns the store index, or undefined until the data has been loaded. */
   readonly index: () => number | undefined
-  readonly lookUp: AddressSources['lookUp']
+  readonly lookUp: AddressSources['resolveExternal']
 }
 
 interface CachedAnswer {
@@ -76,15 +84,15 @@ export class Zone {
   readonly #soas = new Map<string, { readonly index: number; readonly bytes: Buffer }>()
   #cachedBytes = 0
   /** Counts invalidations, so that an answer computed before a change is not cached. */
-  #changes = 0
+  #generation = 0
 
   constructor(settings: ZoneSettings, sources: ZoneSources) {
     this.#settings = settings
     this.#sources = sources
     this.#addresses = new AddressResolver({
       isAuthoritative: (name) => this.domainOf(name) !== undefined,
-      find: (name) => this.#find(name, this.domainOf(name) ?? ''),
-      lookUp: sources.lookUp,
+      findInZone: (name) => this.#find(name, this.domainOf(name) ?? ''),
+      resolveExternal: sources.lookUp,
     })
   }
 
@@ -107,7 +115,7 @@ export class Zone {
       this.#answers.delete(key)
       this.#cachedBytes -= bytesOf(answer)
     }
-    this.#changes += 1
+    this.#generation += 1
   }
 
   /** @param ownAddress The local address that received the query. */
@@ -124,13 +132,13 @@ export class Zone {
     }
     if (this.#sources.index() === undefined) return { rcode: RCODE.SERVFAIL, sets: [] }
     // This answer depends on the queried address, so it is not cached.
-    if (name === `${SERVER_NAME}.${domain}`) return this.#answerOf(query, this.#findServer(name, ownAddress))
-    const changes = this.#changes
+    if (name === `${SERVER_NAME}.${domain}`) return this.#answerOf(query, this.#findNameServer(name, ownAddress))
+    const generation = this.#generation
     const answer = (found: NameMatch | undefined): DnsAnswer | Promise<DnsAnswer> => {
       const built = this.#answerOf(query, found)
       // The addresses of external hosts change without notice, so such answers are not cached.
       if (built instanceof Promise) return built
-      if (changes === this.#changes) this.#cacheAnswer(key, built, found)
+      if (generation === this.#generation) this.#cacheAnswer(key, built, found)
       return built
     }
     const found = this.#find(name, domain)
@@ -158,14 +166,14 @@ export class Zone {
     const { scheduler, services } = this.#sources
     const work = (budget?: ReadBudget): NameMatch | undefined | Promise<NameMatch | undefined> => {
       // If the lookup was incomplete, return SERVFAIL: resolvers would cache a negative answer for a name that may exist.
-      const checked = (found: NameMatch | undefined): NameMatch | undefined => {
-        const isUnsure = budget?.isSpent === true || (found === undefined && !services.isComplete)
-        return isUnsure && !found?.endpoints.length ? UNKNOWN : found
+      const checkComplete = (found: NameMatch | undefined): NameMatch | undefined => {
+        const isUnsure = budget?.isExhausted === true || (found === undefined && !services.isComplete)
+        return isUnsure && !found?.endpoints.length ? INDETERMINATE : found
       }
       const found = this.#findWithin(name, domain, budget)
-      return found instanceof Promise ? found.then(checked) : checked(found)
+      return found instanceof Promise ? found.then(checkComplete) : checkComplete(found)
     }
-    return scheduler === undefined ? work() : scheduler.take(work, UNKNOWN)
+    return scheduler === undefined ? work() : scheduler.schedule(work, INDETERMINATE)
   }
 
   #findWithin(
@@ -175,25 +183,29 @@ export class Zone {
   ): NameMatch | undefined | Promise<NameMatch | undefined> {
     const labels = name.split('.')
     const { skydns, hiddenSkydns } = this.#sources
-    const sky = findSkydns(skydns(), labels, this.#settings.ttl, budget)
-    if (sky !== undefined && sky.endpoints.length > 0) return sky
+    const skydnsMatch = findSkydns(skydns(), labels, this.#settings.ttl, budget)
+    if (skydnsMatch !== undefined && skydnsMatch.endpoints.length > 0) return skydnsMatch
     const found = this.#findService(name === domain ? [] : name.slice(0, -domain.length - 1).split('.'), budget)
-    const orElse = (service: NameMatch | undefined): NameMatch | undefined | Promise<NameMatch | undefined> => {
+    const withSkydnsFallback = (
+      service: NameMatch | undefined,
+    ): NameMatch | undefined | Promise<NameMatch | undefined> => {
       // `_tcp` is an ancestor of service names, but may also have hidden SkyDNS records.
       if (service === NO_ENDPOINTS && name.startsWith('_'))
         return Promise.resolve(hiddenSkydns.find(labels, budget)).then(orNoEndpoints)
       return (
-        service ?? sky ?? (this.#isAncestorOfOwnName(name, domain) ? NO_ENDPOINTS : hiddenSkydns.find(labels, budget))
+        service ??
+        skydnsMatch ??
+        (this.#isAncestorOfOwnName(name, domain) ? NO_ENDPOINTS : hiddenSkydns.find(labels, budget))
       )
     }
-    return found instanceof Promise ? found.then(orElse) : orElse(found)
+    return found instanceof Promise ? found.then(withSkydnsFallback) : withSkydnsFallback(found)
   }
 
   /** Returns this server's address, unless SkyDNS records list the name servers. */
-  #findServer(name: string, ownAddress: string): NameMatch {
-    const sky = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl, new ReadBudget())
-    if (sky?.endpoints.some(({ host }) => isIP(host) !== 0) === true) return sky
-    return this.#singleHostMatch(isAnyAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
+  #findNameServer(name: string, ownAddress: string): NameMatch {
+    const skydnsMatch = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl, new ReadBudget())
+    if (skydnsMatch?.endpoints.some(({ host }) => isIP(host) !== 0) === true) return skydnsMatch
+    return this.#singleHostMatch(isWildcardAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
   }
 
   #singleHostMatch(host: string): NameMatch {
@@ -226,30 +238,30 @@ export class Zone {
 
   #answerOf(query: ZoneQuery, found: NameMatch | undefined): DnsAnswer | Promise<DnsAnswer> {
     if (found === undefined) return this.#negativeAnswer(RCODE.NXDOMAIN, query)
-    if (found === UNKNOWN) return { rcode: RCODE.SERVFAIL, sets: [] }
+    if (found === INDETERMINATE) return { rcode: RCODE.SERVFAIL, sets: [] }
     const { type, name, domain } = query
     const answer = (records: readonly RecordSet[]): DnsAnswer => {
       const sets = records.filter((set) => set.count > 0)
       return sets.length === 0 ? this.#negativeAnswer(RCODE.NOERROR, query) : { rcode: RCODE.NOERROR, sets }
     }
-    const family = type === TYPE.a ? 4 : type === TYPE.aaaa ? 6 : undefined
-    const alias = name === domain || name === `${SERVER_NAME}.${domain}` ? undefined : aliasOf(found, name)
+    const family = type === RECORD_TYPE.a ? 4 : type === RECORD_TYPE.aaaa ? 6 : undefined
+    const alias = name === domain || name === `${SERVER_NAME}.${domain}` ? undefined : cnameTargetOf(found, name)
     if (alias !== undefined) {
-      if (family === undefined) return answer([aliasSet(alias)])
-      return this.#addresses.ofAliasTarget(alias, family).then((set) => answer([aliasSet(alias), set]))
+      if (family === undefined) return answer([cnameRecordSet(alias)])
+      return this.#addresses.aliasTargetRecords(alias, family).then((set) => answer([cnameRecordSet(alias), set]))
     }
-    if (type === TYPE.ns && name === domain) return answer([this.#nameServers(domain)])
-    if (type === TYPE.soa && name === domain) return answer([new RecordSet([{ bytes: this.#soa(domain) }])])
-    if (type === TYPE.srv) return answer(this.#srvRecordSets(found, domain))
-    if (type === TYPE.txt) return answer([txtRecordSet(found)])
+    if (type === RECORD_TYPE.ns && name === domain) return answer([this.#nameServers(domain)])
+    if (type === RECORD_TYPE.soa && name === domain) return answer([new RecordSet([{ bytes: this.#soa(domain) }])])
+    if (type === RECORD_TYPE.srv) return answer(this.#srvRecordSets(found, domain))
+    if (type === RECORD_TYPE.txt) return answer([txtRecordSet(found)])
     if (family !== undefined) {
-      const set = this.#addresses.of(found, family)
+      const set = this.#addresses.addressRecords(found, family)
       if (!(set instanceof Promise)) return answer([set])
-      return set.then((late) => (late === undefined ? { rcode: RCODE.SERVFAIL, sets: [] } : answer([late])))
+      return set.then((resolved) => (resolved === undefined ? { rcode: RCODE.SERVFAIL, sets: [] } : answer([resolved])))
     }
-    if (type !== TYPE.any) return answer([])
+    if (type !== RECORD_TYPE.any) return answer([])
     // An ANY query gets only one record type, to prevent amplification attacks. Source: RFC 8482.
-    for (const each of [TYPE.a, TYPE.aaaa, TYPE.srv, TYPE.txt, TYPE.soa]) {
+    for (const each of [RECORD_TYPE.a, RECORD_TYPE.aaaa, RECORD_TYPE.srv, RECORD_TYPE.txt, RECORD_TYPE.soa]) {
       const one = this.#answerOf({ ...query, type: each }, found)
       if (one instanceof Promise || one.sets.length > 0) return one
     }
@@ -258,7 +270,7 @@ export class Zone {
 
   #nameServers(domain: string): RecordSet {
     const { ttl } = this.#settings
-    return new RecordSet([{ bytes: recordBytes({ type: 'NS', name: '.', ttl, data: `${SERVER_NAME}.${domain}` }) }])
+    return new RecordSet([{ bytes: encodeRecord({ type: 'NS', name: '.', ttl, data: `${SERVER_NAME}.${domain}` }) }])
   }
 
   /** Returns one record set per priority, the lowest number first. */
@@ -277,9 +289,9 @@ export class Zone {
     if (family === 0 ? !(isDnsName(host) && isHost(host)) : hasZone(host)) return undefined
     const named = isDnsName(endpoint.target) ? endpoint.target : ''
     const target = named || (family === 0 ? host : `${labelOfAddress(host)}.addr.${domain}`)
-    const bytes = recordBytes({ type: 'SRV', name: '.', ttl, data: { priority, weight, port, target } })
+    const bytes = encodeRecord({ type: 'SRV', name: '.', ttl, data: { priority, weight, port, target } })
     if (family === 0) return { bytes }
-    return { bytes, extra: recordBytes({ type: family === 4 ? 'A' : 'AAAA', name: target, ttl, data: host }) }
+    return { bytes, additional: encodeRecord({ type: family === 4 ? 'A' : 'AAAA', name: target, ttl, data: host }) }
   }
 
   #negativeAnswer(rcode: number, { domain }: ZoneQuery): DnsAnswer {
@@ -299,7 +311,7 @@ export class Zone {
       minimum: ttl,
     }
     const times = { refresh: 3600, retry: 600, expire: 86_400 }
-    const bytes = recordBytes({ type: 'SOA', name: domain, ttl, data: { ...data, ...times } })
+    const bytes = encodeRecord({ type: 'SOA', name: domain, ttl, data: { ...data, ...times } })
     this.#soas.set(domain, { index, bytes })
     return bytes
   }
@@ -308,19 +320,19 @@ export class Zone {
 function bytesOf({ sets }: DnsAnswer): number {
   const { answer, set, record, extra } = OVERHEAD_BYTES
   return sets.reduce<number>(
-    (sum, { bytes, count, extras }) => sum + set + bytes + count * record + extras.length * extra,
+    (sum, { bytes, count, additionals }) => sum + set + bytes + count * record + additionals.length * extra,
     answer,
   )
 }
 
 function orNoEndpoints(found: NameMatch | undefined): NameMatch {
-  return found === undefined || found === UNKNOWN ? NO_ENDPOINTS : found
+  return found === undefined || found === INDETERMINATE ? NO_ENDPOINTS : found
 }
 
 /** The fallback when the queried address is unknown: the machine's first address of that family, preferring one that is not loopback. */
-function machineAddress(any: string): string {
+function machineAddress(wildcard: string): string {
   const own = Object.values(networkInterfaces()).flatMap((list) => list ?? [])
-  const candidates = own.filter(({ address, scopeid = 0 }) => isIP(address) === isIP(any) && scopeid === 0)
+  const candidates = own.filter(({ address, scopeid = 0 }) => isIP(address) === isIP(wildcard) && scopeid === 0)
   return (candidates.find(({ internal }) => !internal) ?? candidates[0])?.address ?? ''
 }
 
@@ -330,7 +342,7 @@ function txtRecordSet({ endpoints }: NameMatch): RecordSet {
     const bytes = data.reduce((sum, { length }) => sum + 1 + length, 0)
     return bytes === 0 || bytes > DATA_BYTES_MAX
       ? []
-      : [{ bytes: recordBytes({ type: 'TXT', name: '.', ttl: one.ttl, data }) }]
+      : [{ bytes: encodeRecord({ type: 'TXT', name: '.', ttl: one.ttl, data }) }]
   })
   // An answer is truncated at the first record that does not fit, so put the shortest first.
   return new RecordSet(records.sort((one, other) => one.bytes.length - other.bytes.length))

@@ -18,8 +18,11 @@ export interface EnvFollowerOptions {
   /** Variables from a later prefix override those from an earlier one. */
   readonly prefixes: readonly string[]
   /** The prefixes that need not exist. Any other missing prefix is an error, because it may be misspelt. */
-  readonly optional: readonly string[]
-  /** A version in a rollout group records only keys. So a participant cannot distinguish an empty directory from a missing one. */
+  readonly optionalPrefixes: readonly string[]
+  /**
+   * Whether the agent takes part in a rollout group (`--group`). A version that is rolled out records only keys, so an empty directory
+   * cannot be distinguished from a missing one.
+   */
   readonly isInGroup: boolean
   readonly upcase: boolean
   readonly wait: DebounceWait
@@ -44,9 +47,9 @@ export class EnvFollower implements KeyConsumer {
   #current: ProgramEnvironment | undefined
   #problem: string | undefined
   #checkNow: () => void = () => undefined
-  readonly #missing = new Set<string>()
+  readonly #missingPrefixes = new Set<string>()
   /** The update in progress. */
-  #busy: Promise<void> = Promise.resolve()
+  #updating: Promise<void> = Promise.resolve()
 
   constructor(options: EnvFollowerOptions) {
     this.#options = options
@@ -59,15 +62,15 @@ export class EnvFollower implements KeyConsumer {
 
   refresh(): Promise<void> {
     this.#checkNow()
-    return this.#busy
+    return this.#updating
   }
 
   /** Builds the variables from keys that were read once. @throws RenderError if the program must not start with them. */
-  once(keys: KeySource): ProgramEnvironment {
+  readOnce(keys: KeySource): ProgramEnvironment {
     const { prefixes } = this.#options
     const snapshots = this.lastGood.read(CONSUMER_NAME, keys, prefixes) ?? []
-    const variables = this.#environment(snapshots)
-    this.lastGood.keep(CONSUMER_NAME, prefixes, snapshots)
+    const variables = this.#buildEnvironment(snapshots)
+    this.lastGood.recordGood(CONSUMER_NAME, prefixes, snapshots)
     return variables
   }
 
@@ -81,9 +84,9 @@ export class EnvFollower implements KeyConsumer {
         signal,
       )
     const debounce = new Debounce(wait, this.#checkNow)
-    const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
-    unlisten.push(this.lastGood.afterGracePeriod(CONSUMER_NAME, prefixes, () => debounce.change()))
-    debounce.change()
+    const unlisten = prefixes.map((prefix) => follower.feedOf(prefix)?.listen(() => debounce.recordChange()))
+    unlisten.push(this.lastGood.afterGracePeriod(CONSUMER_NAME, prefixes, () => debounce.recordChange()))
+    debounce.recordChange()
     signal.addEventListener('abort', () => {
       for (const end of unlisten) end?.()
       debounce.stop()
@@ -92,7 +95,7 @@ export class EnvFollower implements KeyConsumer {
 
   #checkForChange(read: () => readonly Snapshot[] | undefined, signal: AbortSignal): void {
     const { prefixes, splayMs, log } = this.#options
-    this.#busy = this.#busy.then(async () => {
+    this.#updating = this.#updating.then(async () => {
       try {
         let snapshots = read()
         let update = this.#detectChange(snapshots)
@@ -102,7 +105,8 @@ export class EnvFollower implements KeyConsumer {
           update = this.#detectChange(snapshots)
         }
         if (update !== undefined) await this.#applyEnvironment(update.environment, update.index)
-        if (snapshots !== undefined && !signal.aborted) this.lastGood.keep(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
+        if (snapshots !== undefined && !signal.aborted)
+          this.lastGood.recordGood(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = messageOf(error)
@@ -118,7 +122,7 @@ export class EnvFollower implements KeyConsumer {
     snapshots: readonly Snapshot[] | undefined,
   ): { readonly environment: ProgramEnvironment; readonly index: number } | undefined {
     if (snapshots === undefined) return undefined
-    const environment = this.#environment(snapshots)
+    const environment = this.#buildEnvironment(snapshots)
     if (this.#current !== undefined && isDeepStrictEqual(this.#current, environment)) return undefined
     return { environment, index: Math.max(...snapshots.map(({ index }) => index)) }
   }
@@ -128,7 +132,7 @@ export class EnvFollower implements KeyConsumer {
     this.#current = environment
   }
 
-  #environment(snapshots: readonly Snapshot[]): ProgramEnvironment {
+  #buildEnvironment(snapshots: readonly Snapshot[]): ProgramEnvironment {
     const { prefixes, upcase } = this.#options
     const layers = prefixes.map((prefix, at) => {
       const { missing, values } = snapshots[at] as Snapshot
@@ -140,17 +144,17 @@ export class EnvFollower implements KeyConsumer {
   }
 
   #checkPresence(prefix: string, isMissing: boolean, isEmpty: boolean): void {
-    const { optional, isInGroup, log } = this.#options
-    if (!optional.includes(prefix) && (isMissing || (isEmpty && isInGroup))) {
+    const { optionalPrefixes, isInGroup, log } = this.#options
+    if (!optionalPrefixes.includes(prefix) && (isMissing || (isEmpty && isInGroup))) {
       const problem = `${prefix} ${isMissing ? 'does not exist' : 'has no keys in this version'}`
       throw new RenderError(
         'MUSTER_RENDER_KEY_MISSING',
         `${problem}: correct it, store keys there, or give --allow-missing`,
       )
     }
-    if (isMissing && !this.#missing.has(prefix))
+    if (isMissing && !this.#missingPrefixes.has(prefix))
       log.info({ prefix }, `${prefix} does not exist: the command gets no variables from it`)
-    if (isMissing) this.#missing.add(prefix)
-    else this.#missing.delete(prefix)
+    if (isMissing) this.#missingPrefixes.add(prefix)
+    else this.#missingPrefixes.delete(prefix)
   }
 }

@@ -1,8 +1,9 @@
 /**
  * The registration agent, which manages all service instances that one process registers.
  *
- * It reconciles the running announcements with the desired services, allows one announcement per id at a time, and limits concurrency. The
- * caller supplies the services, from files, containers or the command line.
+ * It runs one `InstancePublisher` for each desired service, allows one publisher per id at a time, and limits concurrency. The caller
+ * supplies the services, from files, containers or the command line. A `key` in this file is an instance's `name/id`, not a key in the
+ * store.
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
@@ -10,16 +11,16 @@ import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
-import { Announcement, type AnnouncementStatus, type StatusOverride } from './announcement.ts'
 import type { CheckResult } from './checks/result.ts'
 import type { AgentContext } from './context.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
-import { Heartbeat } from './heartbeat.ts'
+import { SharedHeartbeat } from './heartbeat.ts'
+import { InstancePublisher, type LocalInstanceStatus, type StatusOverride } from './instance-publisher.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import type { KeyStore } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
-import { keyOfInstance, movedService, type Service } from './service.ts'
+import { keyOfInstance, type Service, withUpdatedAddress } from './service.ts'
 
 /** The most instances that one agent registers. Further ones are refused with a warning in the log. */
 export const INSTANCES_MAX = 10_000
@@ -42,13 +43,13 @@ export interface RegisterAgentOptions {
   readonly settings: RegistrationSettings
   readonly log: AgentLog
   /** If omitted, drains in the store are read once at startup and not watched. */
-  readonly follow?: FollowDirectories | undefined
+  readonly followDirectories?: FollowDirectories | undefined
   /** The timeout for deregistering one instance, or all instances at shutdown. */
   readonly shutdownMs: number
   /** Do not register an instance until its first health check has finished. */
-  readonly checksFirst?: boolean
+  readonly waitsForFirstCheck?: boolean
   /** An instance that a previous agent left registered as healthy stays healthy until a check fails. */
-  readonly takesOver?: boolean
+  readonly inheritsHealth?: boolean
 }
 
 export class Agent {
@@ -57,15 +58,15 @@ export class Agent {
   readonly #context: AgentContext
   readonly #shutdownMs: number
   readonly #desired = new Map<string, Service>()
-  readonly #live = new Map<string, Announcement>()
+  readonly #publishers = new Map<string, InstancePublisher>()
   readonly #closing = new Map<string, Promise<boolean>>()
-  /** Reported health of instances that wait for the previous announcement with the same id to close. */
+  /** Reported health of instances that wait for the previous publisher with the same id to close. */
   readonly #pendingHealth = new Map<string, CheckResult>()
   /** Keys of drained instances, so that an instance that is added again starts out drained. */
   readonly #drained = new Set<string>()
   readonly #stopWatchingAddresses = watchAddresses(() => {
     for (const service of this.#desired.values()) {
-      const moved = movedService(service, this.#context.log)
+      const moved = withUpdatedAddress(service, this.#context.log)
       if (moved !== undefined) this.add(moved)
     }
   })
@@ -76,18 +77,18 @@ export class Agent {
     store,
     settings,
     log,
-    follow,
+    followDirectories,
     shutdownMs,
-    checksFirst = false,
-    takesOver = false,
+    waitsForFirstCheck = false,
+    inheritsHealth = false,
   }: RegisterAgentOptions) {
-    const storeGate = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_INITIAL)
-    const checkGate = new Semaphore(CHECKS_MAX)
-    const outages = new OutageLog(log)
-    const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
-    const heartbeat = new Heartbeat(store, settings.refreshMs)
-    const shared = { store, settings, log, heartbeat, storeGate, checkGate, outages, drains }
-    this.#context = { ...shared, checksFirst, takesOver, onStatus: () => this.onStatus() }
+    const storeSemaphore = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_INITIAL)
+    const checkSemaphore = new Semaphore(CHECKS_MAX)
+    const outageLog = new OutageLog(log)
+    const drains = followDirectories && new DrainWatch(followDirectories, store, settings.refreshMs)
+    const heartbeat = new SharedHeartbeat(store, settings.refreshMs)
+    const shared = { store, settings, log, heartbeat, storeSemaphore, checkSemaphore, outageLog, drains }
+    this.#context = { ...shared, waitsForFirstCheck, inheritsHealth, onStatus: () => this.onStatus() }
     this.#shutdownMs = shutdownMs
   }
 
@@ -109,7 +110,7 @@ export class Agent {
       return
     }
     this.#desired.set(key, service)
-    const live = this.#live.get(key)
+    const live = this.#publishers.get(key)
     // Store the health before the first write, so that an unhealthy instance is never published as healthy.
     if (health !== undefined && live === undefined) this.#pendingHealth.set(key, health)
     this.#reconcile(key)
@@ -129,8 +130,8 @@ export class Agent {
   }
 
   /** The local status of all instances. It is available even while the store is unreachable. */
-  get status(): readonly AnnouncementStatus[] {
-    return [...this.#live.values()].map(({ status }) => status)
+  get status(): readonly LocalInstanceStatus[] {
+    return [...this.#publishers.values()].map(({ status }) => status)
   }
 
   /** True while the agent is closing, or its supervisor is draining all instances. */
@@ -138,8 +139,8 @@ export class Agent {
     return this.#closed || this.#override?.status === 'draining'
   }
 
-  get undrained(): readonly ServiceInstance[] {
-    return [...this.#live.values()].flatMap(({ service, status }) =>
+  get undrainedInstances(): readonly ServiceInstance[] {
+    return [...this.#publishers.values()].flatMap(({ service, status }) =>
       status.status === 'draining' ? [] : [{ ...service.instance, id: status.id }],
     )
   }
@@ -148,7 +149,7 @@ export class Agent {
    * Drains or undrains an instance. Resolves with its status once the store has the change.
    * @throws RegisterError unless exactly one instance matches.
    */
-  async drain(name: string, id: string | undefined, drained: boolean): Promise<AnnouncementStatus> {
+  async drain(name: string, id: string | undefined, drained: boolean): Promise<LocalInstanceStatus> {
     const found = this.#find(name, id)
     const key = keyOfInstance(found.service.instance)
     if (drained) this.#rememberDrain(key)
@@ -157,35 +158,38 @@ export class Agent {
     return found.status
   }
 
-  /** Sets a status from the program's supervisor for all instances. With undefined, their own checks decide again. */
-  override(override: StatusOverride | undefined): void {
-    this.#override = override
-    for (const announcement of this.#live.values()) announcement.override(override)
+  /**
+   * Sets a status for all instances, on behalf of the supervisor that runs the service's program. With undefined, their own checks decide
+   * again.
+   */
+  overrideStatus(overrideStatus: StatusOverride | undefined): void {
+    this.#override = overrideStatus
+    for (const publisher of this.#publishers.values()) publisher.overrideStatus(overrideStatus)
   }
 
   /** Compares the keys of all instances with the store now. */
   resync(): void {
-    for (const announcement of this.#live.values()) announcement.resync()
+    for (const publisher of this.#publishers.values()) publisher.resync()
   }
 
   /** Resolves when the store has the current state of all instances. */
-  async settled(): Promise<void> {
-    await Promise.all([...this.#live.values()].map((announcement) => announcement.settled()))
+  async untilStored(): Promise<void> {
+    await Promise.all([...this.#publishers.values()].map((publisher) => publisher.untilStored()))
   }
 
   /**
-   * Closes all announcements within `shutdownMs`. Resolves to true if none of their keys is left in the store.
-   * @param crash See `Announcement.close`.
+   * Closes all publishers within `shutdownMs`. Resolves to true if none of their keys is left in the store.
+   * @param crashReason See `InstancePublisher.close`.
    */
-  async close(deregister: boolean, crash?: string): Promise<boolean> {
+  async close(deregister: boolean, crashReason?: string): Promise<boolean> {
     this.#closed = true
     this.#stopWatchingAddresses()
     this.#desired.clear()
-    const live = [...this.#live.values()]
-    this.#live.clear()
+    const live = [...this.#publishers.values()]
+    this.#publishers.clear()
     const done = await Promise.all([
       ...this.#closing.values(),
-      ...live.map((announcement) => announcement.close(deregister, this.#shutdownMs, crash)),
+      ...live.map((publisher) => publisher.close(deregister, this.#shutdownMs, crashReason)),
     ])
     return done.every((each) => each)
   }
@@ -198,26 +202,26 @@ export class Agent {
     this.#drained.add(key)
   }
 
-  #find(name: string, id: string | undefined): Announcement {
-    const found = [...this.#live.values()].filter(({ status: instance }) => {
+  #find(name: string, id: string | undefined): InstancePublisher {
+    const matches = [...this.#publishers.values()].filter(({ status: instance }) => {
       return instance.name === name && (id === undefined || instance.id === id || formatAddress(instance) === id)
     })
-    const [only] = found
-    if (only !== undefined && found.length === 1) return only
+    const [only] = matches
+    if (only !== undefined && matches.length === 1) return only
     const what = id === undefined ? `"${name}"` : `"${id}" of "${name}"`
     const why =
-      only === undefined ? `no instance ${what} here` : `${found.length} instances of ${what} here: add the id`
+      only === undefined ? `no instance ${what} here` : `${matches.length} instances of ${what} here: add the id`
     throw new RegisterError('MUSTER_REGISTER_NO_AGENT', why)
   }
 
-  /** Starts, updates or closes one instance's announcement. A new one waits until the previous one with that id has closed. */
+  /** Starts, updates or closes one instance's publisher. A new one waits until the previous one with that id has closed. */
   #reconcile(key: string): void {
     if (this.#closing.has(key) || this.#closed) return
     const service = this.#desired.get(key)
-    const live = this.#live.get(key)
+    const live = this.#publishers.get(key)
     if (service === undefined) {
       if (live === undefined) return
-      this.#live.delete(key)
+      this.#publishers.delete(key)
       const closing = live.close(true, this.#shutdownMs)
       this.#closing.set(key, closing)
       void closing.finally(() => {
@@ -225,11 +229,17 @@ export class Agent {
         this.#reconcile(key)
       })
     } else if (live === undefined) {
-      this.#live.set(
+      this.#publishers.set(
         key,
-        new Announcement(service, this.#context, this.#drained.has(key), this.#pendingHealth.get(key), this.#override),
+        new InstancePublisher(
+          service,
+          this.#context,
+          this.#drained.has(key),
+          this.#pendingHealth.get(key),
+          this.#override,
+        ),
       )
       this.#pendingHealth.delete(key)
-    } else if (JSON.stringify(live.service) !== JSON.stringify(service)) live.change(service)
+    } else if (JSON.stringify(live.service) !== JSON.stringify(service)) live.updateService(service)
   }
 }

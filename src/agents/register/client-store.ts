@@ -5,7 +5,7 @@
  */
 
 import { ErrorCode } from '../../api.ts'
-import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 import { ApiError } from '../../client/errors.ts'
 import { type Txn, TxnError, type TxnSet } from '../../client/keys/changes.ts'
 import type { CallOptions } from '../../client/keys/key-options.ts'
@@ -13,7 +13,7 @@ import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
 /** The client methods that the store needs. */
-export type KeysClient = Pick<
+export type KeyStoreClient = Pick<
   Keys,
   'get' | 'set' | 'add' | 'setDir' | 'updateDir' | 'refresh' | 'cad' | 'delete' | 'list'
 > &
@@ -30,7 +30,7 @@ export function requestTimeoutMs(refreshMs: number): number {
 }
 
 /** @param timeoutMs for one request */
-export function clientStore(client: KeysClient, timeoutMs: number | (() => number)): KeyStore {
+export function createKeyStore(client: KeyStoreClient, timeoutMs: number | (() => number)): KeyStore {
   const callOptions = (signal: AbortSignal): CallOptions => ({
     signal,
     timeoutMs: typeof timeoutMs === 'number' ? timeoutMs : timeoutMs(),
@@ -80,13 +80,18 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
         const { node, prevNode } = await client.refresh(path, { ...callOptions(signal), ttl })
         const [value, directory] = [node.value ?? '', node.dir === true]
         const permanent = prevNode !== undefined && prevNode.ttl === undefined
-        return { value, directory, permanent, isEmptied: !directory && value === '' && (prevNode?.value ?? '') !== '' }
+        return {
+          value,
+          directory,
+          permanent,
+          wasValueErased: !directory && value === '' && (prevNode?.value ?? '') !== '',
+        }
       } catch (error) {
         if (isNotFoundError(error)) return undefined
         throw error
       }
     },
-    async removeIf(path, value, signal) {
+    async removeIfValue(path, value, signal) {
       try {
         await client.cad(path, { ...callOptions(signal), prevValue: value })
         return 'removed'
@@ -137,25 +142,25 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
 }
 
 async function createAll(
-  keys: readonly PlacedKey[],
+  keys: readonly RegistrationKey[],
   ttl: number,
   send: (txn: Txn) => Promise<unknown>,
-): Promise<PlacedKey | undefined> {
-  const exclusive = keys.filter(({ kind }) => kind === 'own' || kind === 'directory')
-  // As conditions, so that watchers see the same `set` as at a first registration.
+): Promise<RegistrationKey | undefined> {
+  const exclusive = keys.filter(({ kind }) => kind === 'instance' || kind === 'directory')
+  // Use conditions instead of create-only writes, so that watchers see the same `set` event as at a first registration.
   const conditions = exclusive.map(({ path }) => ({ key: path, prevExist: false }))
   const changes = keys.map(({ path: key, value, kind }): TxnSet => {
     if (kind === 'directory') return { action: 'set', key, dir: true, ttl }
-    return { action: 'set', key, value, ttl: kind === 'inside' ? undefined : ttl }
+    return { action: 'set', key, value, ttl: kind === 'inDirectory' ? undefined : ttl }
   })
   try {
     await send({ conditions, changes })
     return undefined
   } catch (error) {
-    const taken =
+    const conflictingKey =
       error instanceof TxnError ? (error.part === 'condition' ? exclusive : keys)[error.position] : undefined
-    if (taken === undefined) throw error
-    return taken
+    if (conflictingKey === undefined) throw error
+    return conflictingKey
   }
 }
 

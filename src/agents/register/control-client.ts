@@ -57,7 +57,7 @@ export async function drainViaAgent(
   folder: string,
   name: string,
   id: string | undefined,
-  drained: boolean,
+  shouldDrain: boolean,
 ): Promise<AgentResponse> {
   const found = (await fetchAgentReports(folder)).flatMap(({ path, report }) =>
     report.instances
@@ -77,7 +77,7 @@ export async function drainViaAgent(
     throw new RegisterError('MUSTER_REGISTER_NO_AGENT', why)
   }
   const query = new URLSearchParams({ name, id: only.id })
-  return sendRequest(only.path, 'POST', `/${drained ? 'drain' : 'undrain'}?${query}`)
+  return sendRequest(only.path, 'POST', `/${shouldDrain ? 'drain' : 'undrain'}?${query}`)
 }
 
 /**

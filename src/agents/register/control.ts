@@ -1,6 +1,7 @@
 /**
  * The control socket of a running agent. It serves status, drain, undrain, resync and hold requests over HTTP on a Unix socket that only
- * this user can reach. `control-client.ts` is the client.
+ * this user can reach. A hold keeps the supervised program out of service for as long as the request stays open. `control-client.ts` is the
+ * client.
  *
  * Unlike a key in the store, a socket works while the store is unreachable, needs no permissions on keys, and can report when the work is
  * done.
@@ -27,17 +28,17 @@ export interface AgentReport {
 export const SOCKET_NAME = /^agent-(\d+)\.sock$/
 
 export class ControlServer {
-  /** Handles `POST /hold`. Set to `Supervisor.hold` if a supervisor runs under this agent. */
-  hold: ((release: AbortSignal) => Promise<void>) | undefined
+  /** Handles `POST /hold`: keeps the program unlisted until `release` aborts. Set only if a supervisor runs under this agent. */
+  onHoldRequest: ((release: AbortSignal) => Promise<void>) | undefined
   readonly #agent: Agent
   readonly #path: string
   readonly #server: Server
-  readonly #waitMs: number
+  readonly #drainWaitMs: number
 
-  private constructor(agent: Agent, path: string, waitMs: number) {
+  private constructor(agent: Agent, path: string, drainWaitMs: number) {
     this.#agent = agent
     this.#path = path
-    this.#waitMs = waitMs
+    this.#drainWaitMs = drainWaitMs
     this.#server = createServer((request, response) => void this.#handleRequest(request, response))
     this.#server.maxConnections = CONNECTIONS_MAX
   }
@@ -50,7 +51,7 @@ export class ControlServer {
     folder: string,
     agent: Agent,
     log: AgentLog,
-    waitMs: number = DRAIN_WAIT_MS,
+    drainWaitMs: number = DRAIN_WAIT_MS,
   ): Promise<ControlServer | undefined> {
     const path = resolve(folder, `agent-${process.pid}.sock`)
     try {
@@ -58,7 +59,7 @@ export class ControlServer {
       await requirePrivateFolder(folder)
       // Remove a stale socket of an earlier process with the same pid.
       await unlink(path).catch(() => {})
-      const control = new ControlServer(agent, path, waitMs)
+      const control = new ControlServer(agent, path, drainWaitMs)
       // The error listener stays attached. A later error is a failed accept, which must not crash the process.
       await new Promise<void>((done, failed) => control.#server.on('error', failed).listen(path, done))
       // Do not rely on the umask, because other users may be able to enter the folder.
@@ -94,11 +95,11 @@ export class ControlServer {
           this.#agent.resync()
           return send(response, 200, {})
         case 'POST /drain':
-          return await this.#drain(response, name, id, true)
+          return await this.#handleDrain(response, name, id, true)
         case 'POST /undrain':
-          return await this.#drain(response, name, id, false)
+          return await this.#handleDrain(response, name, id, false)
         case 'POST /hold':
-          return await this.#hold(response)
+          return await this.#handleHold(response)
         default:
           return send(response, 404, { message: `no such request: ${request.method} ${url.pathname}` })
       }
@@ -108,18 +109,23 @@ export class ControlServer {
     }
   }
 
-  async #hold(response: ServerResponse): Promise<void> {
+  async #handleHold(response: ServerResponse): Promise<void> {
     const release = new AbortController()
     response.once('close', () => release.abort())
-    await this.hold?.(release.signal)
+    await this.onHoldRequest?.(release.signal)
     response.flushHeaders()
   }
 
-  async #drain(response: ServerResponse, name: string, id: string | undefined, drained: boolean): Promise<void> {
+  async #handleDrain(
+    response: ServerResponse,
+    name: string,
+    id: string | undefined,
+    shouldDrain: boolean,
+  ): Promise<void> {
     const timeout = Promise.withResolvers<undefined>()
-    const timer = setTimeout(() => timeout.resolve(undefined), this.#waitMs)
+    const timer = setTimeout(() => timeout.resolve(undefined), this.#drainWaitMs)
     try {
-      const status = await Promise.race([this.#agent.drain(name, id, drained), timeout.promise])
+      const status = await Promise.race([this.#agent.drain(name, id, shouldDrain), timeout.promise])
       if (status !== undefined) return send(response, 200, status)
       send(response, 202, { message: 'the store is unreachable: the change will be written as soon as it answers' })
     } finally {

@@ -1,5 +1,6 @@
 /**
- * Watches the drain directories of all services of one agent, with a single event stream.
+ * Watches the drain directories of all services of one agent, with a single event stream. A key in such a directory takes an instance out
+ * of service.
  *
  * If the servers do not support streams, it polls the directories one by one. `stored-drain.ts` interprets the changes.
  */
@@ -7,7 +8,7 @@ import { ClientError } from '../../client/errors.ts'
 import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
-import { isRefusal } from './outage-log.ts'
+import { isPermanentRejection } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 
 /** Services added within this time cause only one restart of the stream. */
@@ -23,8 +24,8 @@ export type FollowDirectories = (
   options: FollowTogetherOptions,
 ) => AsyncIterable<ReadonlyMap<string, View>>
 
-/** @param values Returns the last known value of a key in the directory. */
-type DrainListener = (values: (path: string) => string | undefined) => void
+/** @param valueAt Returns the last known value of a key in the directory. */
+type DrainListener = (valueAt: (path: string) => string | undefined) => void
 
 export class DrainWatch {
   readonly #follow: FollowDirectories
@@ -42,7 +43,7 @@ export class DrainWatch {
   }
 
   /** @returns a function that unsubscribes. The watch stops when the last listener has unsubscribed. */
-  follow(directory: string, listener: DrainListener): () => void {
+  subscribe(directory: string, listener: DrainListener): () => void {
     const listeners = this.#listeners.get(directory) ?? new Set()
     if (listeners.size === 0) this.#restartSoon()
     this.#listeners.set(directory, listeners.add(listener))
@@ -102,7 +103,7 @@ export class DrainWatch {
       const values = await this.#store.list(directory, DRAINS_MAX, signal)
       this.#notify(directory, (path) => values.get(path))
     } catch (error) {
-      if (!isRefusal(error)) throw error
+      if (!isPermanentRejection(error)) throw error
     }
   }
 

@@ -10,47 +10,47 @@
 import { addAbortListener } from 'node:events'
 import { crc32 } from 'node:zlib'
 import { RENEWED_KEYS_MAX } from '../../api.ts'
-import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 import { ClientError } from '../../client/errors.ts'
 import { backoffMs, exponentialDelayMs, pause } from '../../platform/backoff.ts'
 import type { KeyStore } from './ports.ts'
-import { type Recoverable, recover } from './recovery.ts'
+import { type Recoverable, restoreExpiredKeys } from './recovery.ts'
 
 const BACKOFF_MS_MAX = 5_000
 /** If the store rejects bulk renewal, it is tried again within this time, since the store may have been upgraded. */
-const PROBE_MS_MAX = 60_000
+const BULK_RETRY_MS_MAX = 60_000
 
 /** The part of a registration that the heartbeat uses. */
 export interface Renewable extends Recoverable {
   /** Whole seconds. */
   readonly ttl: number
   /** The keys that are in the store and need renewing. */
-  readonly aliveKeys: readonly PlacedKey[]
-  renewed(): void
+  readonly renewableKeys: readonly RegistrationKey[]
+  onRenewed(): void
   /** Called when the store was unreachable. The heartbeat will retry. */
-  missed(error: ClientError): void
+  onRenewalFailed(error: ClientError): void
 }
 
-export class Heartbeat {
+export class SharedHeartbeat {
   /** True while bulk renewal is in use. Otherwise each registration refreshes its own keys. */
-  isShared: boolean
+  usesBulkRenewal: boolean
   /** The last renewal failed with a retriable error. */
   isFailing = false
   readonly #store: KeyStore
   readonly #refreshMs: number
   readonly #registrations = new Set<Renewable>()
   #abortController: AbortController | undefined
-  #hasWorked = false
+  #hasRenewedInBulk = false
   #recovery: Promise<void> | undefined
 
   constructor(store: KeyStore, refreshMs: number) {
     this.#store = store
     this.#refreshMs = refreshMs
-    this.isShared = store.renew !== undefined
+    this.usesBulkRenewal = store.renew !== undefined
   }
 
   /** @returns a function that removes the registration. The heartbeat stops when the last one is removed. */
-  join(registration: Renewable): () => void {
+  add(registration: Renewable): () => void {
     this.#registrations.add(registration)
     if (this.#abortController === undefined && this.#store.renew !== undefined) {
       this.#abortController = new AbortController()
@@ -75,7 +75,8 @@ export class Heartbeat {
 
   async #run(signal: AbortSignal): Promise<void> {
     const refreshMs = this.#refreshMs
-    // Jitter spreads out agents that start together. Each then keeps its phase, or an outage would synchronize them all.
+    // Jitter spreads out agents that start together. Each agent then keeps its offset within the interval, or an outage would synchronize
+    // them all.
     const firstMs = performance.now() + initialDelayMs(refreshMs)
     let dueMs = firstMs
     for (let failures = 0; ; ) {
@@ -97,57 +98,61 @@ export class Heartbeat {
   }
 
   async #renewAll(signal: AbortSignal): Promise<void> {
-    for (const { ttl, keysOf } of this.#batches()) {
-      const paths = [...keysOf.values()].flat().map(({ path }) => path)
+    for (const { ttl, keysByRegistration } of this.#batches()) {
+      const paths = [...keysByRegistration.values()].flat().map(({ path }) => path)
       const checksums = (await this.#store.renew?.(paths, ttl, signal))?.values()
-      this.#hasWorked = true
-      this.isShared = true
-      const lost = new Map<Recoverable, readonly string[]>()
-      for (const [registration, keys] of keysOf) {
-        const found = keys.map(() => checksums?.next().value ?? null)
-        const gone = keys.filter((_, at) => found[at] === null).map(({ path }) => path)
-        if (keys.some((key, at) => isOverwritten(key, found[at] ?? null))) registration.refreshAlone()
-        else if (gone.length > 0) lost.set(registration, gone)
-        else registration.renewed()
+      this.#hasRenewedInBulk = true
+      this.usesBulkRenewal = true
+      const expiredByRegistration = new Map<Recoverable, readonly string[]>()
+      for (const [registration, keys] of keysByRegistration) {
+        const storedChecksums = keys.map(() => checksums?.next().value ?? null)
+        const expiredPaths = keys.filter((_, at) => storedChecksums[at] === null).map(({ path }) => path)
+        if (keys.some((key, at) => isOverwritten(key, storedChecksums[at] ?? null))) registration.refreshOwnKeys()
+        else if (expiredPaths.length > 0) expiredByRegistration.set(registration, expiredPaths)
+        else registration.onRenewed()
       }
-      if (lost.size === 0) continue
-      this.#recovery = recover(this.#store, lost, ttl, signal)
+      if (expiredByRegistration.size === 0) continue
+      this.#recovery = restoreExpiredKeys(this.#store, expiredByRegistration, ttl, signal)
       await this.#recovery
     }
   }
 
   /** Groups the keys into renewal requests: one for each TTL, or more if there are too many keys. */
-  *#batches(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Renewable, readonly PlacedKey[]> }> {
-    for (const [ttl, all] of Map.groupBy(this.#registrations, (registration) => registration.ttl)) {
-      let keysOf = new Map<Renewable, readonly PlacedKey[]>()
+  *#batches(): Generator<{
+    readonly ttl: number
+    readonly keysByRegistration: ReadonlyMap<Renewable, readonly RegistrationKey[]>
+  }> {
+    for (const [ttl, registrations] of Map.groupBy(this.#registrations, (registration) => registration.ttl)) {
+      let keysByRegistration = new Map<Renewable, readonly RegistrationKey[]>()
       let count = 0
-      for (const registration of all) {
-        const keys = registration.aliveKeys
+      for (const registration of registrations) {
+        const keys = registration.renewableKeys
         if (count + keys.length > RENEWED_KEYS_MAX) {
-          yield { ttl, keysOf }
-          keysOf = new Map()
+          yield { ttl, keysByRegistration }
+          keysByRegistration = new Map()
           count = 0
         }
-        if (keys.length > 0) keysOf.set(registration, keys)
+        if (keys.length > 0) keysByRegistration.set(registration, keys)
         count += keys.length
       }
-      if (count > 0) yield { ttl, keysOf }
+      if (count > 0) yield { ttl, keysByRegistration }
     }
   }
 
   /** @returns the milliseconds until the next attempt. */
   #handleFailure(error: ClientError, failures: number): number {
     // Falling back to a request per key would overload a cluster in trouble. So retry, if bulk renewal has worked before.
-    this.isFailing = this.isShared && this.#hasWorked && error.retriable
+    this.isFailing = this.usesBulkRenewal && this.#hasRenewedInBulk && error.retriable
     if (this.isFailing) {
-      for (const registration of this.#registrations) if (registration.aliveKeys.length > 0) registration.missed(error)
+      for (const registration of this.#registrations)
+        if (registration.renewableKeys.length > 0) registration.onRenewalFailed(error)
       return backoffMs(failures, Math.min(BACKOFF_MS_MAX, this.#refreshMs / 2))
     }
-    if (this.isShared) {
-      this.isShared = false
-      for (const registration of this.#registrations) registration.refreshAlone()
+    if (this.usesBulkRenewal) {
+      this.usesBulkRenewal = false
+      for (const registration of this.#registrations) registration.refreshOwnKeys()
     }
-    return exponentialDelayMs(failures, PROBE_MS_MAX, this.#refreshMs)
+    return exponentialDelayMs(failures, BULK_RETRY_MS_MAX, this.#refreshMs)
   }
 }
 
@@ -156,6 +161,6 @@ export function initialDelayMs(refreshMs: number): number {
   return refreshMs * (0.3 + 0.7 * Math.random())
 }
 
-function isOverwritten({ kind, value }: PlacedKey, checksum: number | null): boolean {
-  return checksum !== null && kind === 'own' && checksum !== crc32(value)
+function isOverwritten({ kind, value }: RegistrationKey, checksum: number | null): boolean {
+  return checksum !== null && kind === 'instance' && checksum !== crc32(value)
 }

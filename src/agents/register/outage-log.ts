@@ -15,7 +15,7 @@ const EXPIRY_HINT = 'If the cluster is up, the instances expire after their TTL,
 const REFUSALS_MAX = 10_000
 
 /** Whether the store rejected a request and would do so again, as with a missing permission or a directory in the way. */
-export function isRefusal(error: unknown): error is ApiError {
+export function isPermanentRejection(error: unknown): error is ApiError {
   return error instanceof ApiError && !error.retriable
 }
 
@@ -30,20 +30,20 @@ export class OutageLog {
     this.#outage = new OutageLogger(log, `the store is unreachable: retrying. ${EXPIRY_HINT}`)
   }
 
-  /** Records a failed request. A refusal proves that the store is reachable, and is logged by `keyRefused`. */
-  failed(error: Error): void {
-    if (isRefusal(error)) return this.succeeded()
+  /** Records a failed request. A refusal proves that the store is reachable, and is logged by `recordKeyRefused`. */
+  recordFailure(error: Error): void {
+    if (isPermanentRejection(error)) return this.recordSuccess()
     this.#failedAtMs = performance.now()
-    this.#outage.failed(error.message)
+    this.#outage.logFailure(error.message)
   }
 
   /** Records a response from the store. */
-  succeeded(): void {
-    if (performance.now() - this.#failedAtMs >= QUIET_MS) this.#outage.end()
+  recordSuccess(): void {
+    if (performance.now() - this.#failedAtMs >= QUIET_MS) this.#outage.logRecovery()
   }
 
   /** Logs, once per key, that the store refuses a key. */
-  keyRefused(path: string, error: ApiError): void {
+  recordKeyRefused(path: string, error: ApiError): void {
     if (this.#refused.has(path)) return
     for (const oldest of this.#refused) {
       if (this.#refused.size < REFUSALS_MAX) break
@@ -59,7 +59,7 @@ export class OutageLog {
   }
 
   /** Records that the store accepted a key, so that a later refusal is logged again. */
-  keyAccepted(path: string): void {
+  recordKeyAccepted(path: string): void {
     this.#refused.delete(path)
   }
 }

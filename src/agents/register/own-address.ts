@@ -42,7 +42,7 @@ export function ownAddress(filter: AddressFilter = {}): string {
 }
 
 /** The IPv6 address on the same interface as `ownAddress`. Empty if there is none. */
-export function ownAddress6(filter: AddressFilter = {}): string {
+export function ownIpv6Address(filter: AddressFilter = {}): string {
   const own = ownAddress(filter)
   const { name } = matchingAddresses(filter).find(({ address }) => address === own) ?? {}
   return allAddresses().find((each) => each.name === name && each.family === 'IPv6')?.address ?? ''
@@ -79,7 +79,7 @@ function badSettingsError(message: string): RegisterError {
 }
 
 /** Returns a replacement for `current`. Undefined if the machine still has that address, or has no other that matches. */
-export function nextAddress(current: string, filter: AddressFilter): string | undefined {
+export function replacementAddress(current: string, filter: AddressFilter): string | undefined {
   const addresses = matchingAddresses(filter)
   return addresses.length === 0 || addresses.some(({ address }) => address === current) ? undefined : ownAddress(filter)
 }

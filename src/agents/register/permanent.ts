@@ -2,8 +2,8 @@
 import { isCrashed } from '../../catalog/crash.ts'
 import { RegisterError } from '../../catalog/errors.ts'
 import { instancesIn, resolveLookup } from '../../catalog/instance-list.ts'
-import { keysOf } from '../../catalog/layouts/keys.ts'
-import { readService } from '../../catalog/reading.ts'
+import { registrationKeysOf } from '../../catalog/layouts/keys.ts'
+import { readService } from '../../catalog/read-services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
@@ -20,9 +20,10 @@ export async function registerPermanently(
     throw badSettingsError(
       'nothing would run the check of a permanent registration: leave out the check or --permanent',
     )
-  for (const [name, own] of Map.groupBy(services, ({ instance }) => instance.name)) {
-    const ids = new Set(own.map(({ instance }) => instance.id))
-    for (const found of await allInstances(client, name, settings)) if (ids.has(found.id)) requireNoAgent(found)
+  for (const [name, sameName] of Map.groupBy(services, ({ instance }) => instance.name)) {
+    const ids = new Set(sameName.map(({ instance }) => instance.id))
+    for (const found of await readAllInstances(client, name, settings))
+      if (ids.has(found.id)) requireNotAgentManaged(found)
   }
   for (const { path, value } of keys) await client.set(path, value)
 }
@@ -33,7 +34,7 @@ export async function deregister(
   instance: ServiceInstance,
   settings: RegistrationSettings,
 ): Promise<void> {
-  requireNoAgent(instance)
+  requireNotAgentManaged(instance)
   for (const { path } of keysFor({ ...instance, status: 'passing' }, settings).toReversed()) {
     await client.delete(path).catch((error: unknown) => {
       if (!isNotFoundError(error)) throw error
@@ -41,27 +42,27 @@ export async function deregister(
   }
 }
 
-export async function allInstances(
+export async function readAllInstances(
   client: Keys,
   name: string,
   { prefix }: RegistrationSettings,
 ): Promise<readonly ServiceInstance[]> {
-  const place = resolveLookup(name, { prefix, healthyOnly: false })
-  const { addresses, records } = await readService(client, place, { quorum: true })
-  return instancesIn(place, addresses, records)
+  const lookup = resolveLookup(name, { prefix, healthyOnly: false })
+  const { addresses, records } = await readService(client, lookup, { quorum: true })
+  return instancesIn(lookup, addresses, records)
 }
 
-function keysFor(instance: ServiceInstance, settings: RegistrationSettings): ReturnType<typeof keysOf> {
-  const keys = keysOf(instance, settings.layouts, { ...settings, exposedPort: instance.port })
+function keysFor(instance: ServiceInstance, settings: RegistrationSettings): ReturnType<typeof registrationKeysOf> {
+  const keys = registrationKeysOf(instance, settings.layouts, { ...settings, exposedPort: instance.port })
   const isFindable = settings.layouts.some((layout) => layout === 'registrator' || layout === 'json')
-  if (isFindable && keys.every(({ kind }) => kind === 'own')) return keys
+  if (isFindable && keys.every(({ kind }) => kind === 'instance')) return keys
   throw badSettingsError(
     'a permanent registration needs the layout registrator or json, and may add only those of SkyDNS',
   )
 }
 
 /** Throws if an agent maintains the instance. Only agents write a TTL into the record. */
-function requireNoAgent(instance: ServiceInstance): void {
+function requireNotAgentManaged(instance: ServiceInstance): void {
   if (instance.ttl === 0 || isCrashed(instance)) return
   throw badSettingsError(
     `an agent registers ${describeInstance(instance)}, and would write it again: stop that agent, or use muster drain`,

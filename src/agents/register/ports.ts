@@ -4,14 +4,15 @@
  * `client-store.ts` implements it with the client. Tests use a fake that injects failures.
  */
 
-import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 
 /**
- * - `away`: the last attempt to reach the store failed, so the known state may be out of date.
+ * The state of a registration in the store. The values appear in status output.
+ * - `away`: the store is unreachable, so the known state may be out of date.
  * - `refused`: the store responds, but refuses one of the keys.
  * - `yielded`: a later registration has the same id. Nothing is written until it is gone.
  */
-export type StoreState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
+export type RegistrationState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
 
 /** A key as read from the store. */
 export interface StoredKey {
@@ -27,7 +28,7 @@ export interface StoredKey {
 /** A key as returned by a refresh. */
 export interface RefreshedKey extends StoredKey {
   /** The refresh itself erased the value. etcd before 2.3 treats a refresh as a write of an empty value. */
-  readonly isEmptied: boolean
+  readonly wasValueErased: boolean
 }
 
 /** A store of keys with TTLs. Every method rejects with a `ClientError` if the request fails, or with the signal's reason. */
@@ -51,9 +52,9 @@ export interface KeyStore {
    * Writes all keys atomically, in order. If a key that belongs to a single instance already exists, it writes nothing and returns that
    * key. If the store does not support transactions, this method is missing or rejects.
    */
-  createAll?(keys: readonly PlacedKey[], ttl: number, signal: AbortSignal): Promise<PlacedKey | undefined>
+  createAll?(keys: readonly RegistrationKey[], ttl: number, signal: AbortSignal): Promise<RegistrationKey | undefined>
   /** Removes a key if it has this value. Returns `other` if it has a different value. */
-  removeIf(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
+  removeIfValue(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
   /** Removes a key, if it is there. */
   remove(path: string, signal: AbortSignal): Promise<void>
   /** Removes a directory recursively, if it exists. */

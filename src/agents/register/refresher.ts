@@ -4,47 +4,47 @@
  * It marks keys that need to be written again. `registration.ts` schedules the calls and does the writing.
  */
 
-import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 import type { AgentLog } from '../log.ts'
-import type { KeyOwner, OtherOwner } from './key-owner.ts'
-import { isRefusal } from './outage-log.ts'
+import { isPermanentRejection } from './outage-log.ts'
+import type { OtherOwner, OwnershipChecker } from './ownership-checker.ts'
 import type { KeyStore, RefreshedKey } from './ports.ts'
-import { isLeftBehind } from './previous-registration.ts'
+import { hasSameAddress } from './previous-registration.ts'
 import type { WrittenKey, WrittenKeys } from './written-keys.ts'
 
 export class Refresher {
   readonly #store: KeyStore
   readonly #written: WrittenKeys
-  readonly #keyOwner: KeyOwner
+  readonly #ownership: OwnershipChecker
   readonly #log: AgentLog
   /** False for etcd before 2.3, which treats a refresh as a write of an empty value. */
   #supportsRefresh = true
 
-  constructor(store: KeyStore, written: WrittenKeys, keyOwner: KeyOwner, log: AgentLog) {
+  constructor(store: KeyStore, written: WrittenKeys, ownership: OwnershipChecker, log: AgentLog) {
     this.#store = store
     this.#written = written
-    this.#keyOwner = keyOwner
+    this.#ownership = ownership
     this.#log = log
   }
 
   /** @returns a later registration with the same id, if one was found. @throws ClientError; the signal's reason. */
   async refresh(ttl: number, signal: AbortSignal): Promise<OtherOwner | undefined> {
-    const alive = this.#written.renewable()
+    const renewable = this.#written.renewable()
     // Refresh concurrently: the order does not matter, and each request is slow on a busy machine.
     const results = await Promise.allSettled(
-      alive.map(async ({ key }) => ({ key, found: await this.#refreshOne(key, ttl, signal) })),
+      renewable.map(async ({ key }) => ({ key, found: await this.#refreshOne(key, ttl, signal) })),
     )
     const refreshed = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
     for (const { key, found } of refreshed) {
-      const otherOwner = found === undefined ? undefined : this.#keyOwner.otherOwnerAt(key, found)
+      const otherOwner = found === undefined ? undefined : this.#ownership.otherOwnerAt(key, found)
       if (otherOwner !== undefined) return otherOwner
     }
     for (const { key, found } of refreshed) this.#handleRefreshed(key, found)
     results.forEach((result, at) => {
       if (result.status === 'fulfilled') return
       // A refused key must not stop the others. It is marked for rewriting, and that write reports the refusal.
-      if (!isRefusal(result.reason)) throw result.reason
-      const written = alive[at] as WrittenKey
+      if (!isPermanentRejection(result.reason)) throw result.reason
+      const written = renewable[at] as WrittenKey
       this.#written.set(written.key.path, { ...written, confirmed: false })
     })
     return undefined
@@ -56,8 +56,8 @@ export class Refresher {
    * @param containsOurValue See `WrittenKeys.remove`.
    */
   async compare(
-    key: PlacedKey,
-    desired: PlacedKey | undefined,
+    key: RegistrationKey,
+    desired: RegistrationKey | undefined,
     containsOurValue: () => Promise<boolean | undefined>,
     signal: AbortSignal,
   ): Promise<OtherOwner | undefined> {
@@ -71,23 +71,30 @@ export class Refresher {
       const isLeftover =
         kind === 'directory'
           ? found?.directory === true && (await containsOurValue()) === true
-          : kind === 'own' && found?.directory === false && isLeftBehind(key, found)
-      if (isLeftover) this.#written.set(path, { key, confirmed: false, values: [found?.value ?? ''] })
-    } else if (found === undefined || (found.value !== desired.value && (kind === 'own' || kind === 'inside'))) {
-      const otherOwner = found === undefined ? undefined : this.#keyOwner.otherOwnerAt(desired, found)
+          : kind === 'instance' && found?.directory === false && hasSameAddress(key, found)
+      if (isLeftover) this.#written.set(path, { key, confirmed: false, possibleValues: [found?.value ?? ''] })
+    } else if (
+      found === undefined ||
+      (found.value !== desired.value && (kind === 'instance' || kind === 'inDirectory'))
+    ) {
+      const otherOwner = found === undefined ? undefined : this.#ownership.otherOwnerAt(desired, found)
       if (otherOwner !== undefined) return otherOwner
       this.#log.warn({ path }, 'the store differs: writing again')
-      this.#written.set(path, { key: desired, confirmed: false, values: written?.values ?? [] })
+      this.#written.set(path, { key: desired, confirmed: false, possibleValues: written?.possibleValues ?? [] })
     }
     return undefined
   }
 
-  async #refreshOne({ path, kind }: PlacedKey, ttl: number, signal: AbortSignal): Promise<RefreshedKey | undefined> {
-    if (this.#supportsRefresh || kind !== 'own') return this.#store.refresh(path, ttl, signal)
-    return { value: '', directory: false, permanent: false, isEmptied: true }
+  async #refreshOne(
+    { path, kind }: RegistrationKey,
+    ttl: number,
+    signal: AbortSignal,
+  ): Promise<RefreshedKey | undefined> {
+    if (this.#supportsRefresh || kind !== 'instance') return this.#store.refresh(path, ttl, signal)
+    return { value: '', directory: false, permanent: false, wasValueErased: true }
   }
 
-  #handleRefreshed(key: PlacedKey, found: RefreshedKey | undefined): void {
+  #handleRefreshed(key: RegistrationKey, found: RefreshedKey | undefined): void {
     const { path, kind, value } = key
     if (found === undefined) {
       this.#log.warn({ path }, 'the registration was removed: registering again')
@@ -95,11 +102,11 @@ export class Refresher {
       for (const [each, written] of this.#written) this.#written.set(each, { ...written, confirmed: false })
       return
     }
-    if (kind !== 'own' || (found.value === value && !found.directory)) return
+    if (kind !== 'instance' || (found.value === value && !found.directory)) return
     // Our refresh gave this hand-written value a TTL. Remember it as ours, or it would look like another agent's.
-    if (found.permanent) this.#keyOwner.rememberValue({ ...key, value: found.value })
-    if (found.isEmptied) this.#supportsRefresh = false
+    if (found.permanent) this.#ownership.rememberValue({ ...key, value: found.value })
+    if (found.wasValueErased) this.#supportsRefresh = false
     else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
-    this.#written.set(path, { key, confirmed: false, values: [value] })
+    this.#written.set(path, { key, confirmed: false, possibleValues: [value] })
   }
 }

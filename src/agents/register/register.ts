@@ -1,22 +1,22 @@
 /**
- * The library's `register` function and the handle that it returns. `announcement.ts` does the work.
+ * The library's `register` function and the handle that it returns. `instance-publisher.ts` does the work.
  */
 
-import { type AnnounceOptions, resolveAnnounceOptions } from '../../catalog/settings.ts'
+import { type RegistrationOptions, resolveRegistrationOptions } from '../../catalog/settings.ts'
 import { ApiError } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { closedError } from '../../client/transport/failures.ts'
-import { type AgentLog, SILENT } from '../log.ts'
-import { Announcement, type AnnouncementStatus } from './announcement.ts'
-import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'
+import { type AgentLog, SILENT_LOG } from '../log.ts'
+import { createKeyStore, type KeyStoreClient, requestTimeoutMs } from './client-store.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
-import { Heartbeat } from './heartbeat.ts'
+import { SharedHeartbeat } from './heartbeat.ts'
+import { InstancePublisher, type LocalInstanceStatus } from './instance-publisher.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import { Semaphore } from './semaphore.ts'
-import { movedService, resolveService, type ServiceOptions } from './service.ts'
+import { resolveService, type ServiceOptions, withUpdatedAddress } from './service.ts'
 
-export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
+export interface RegisterOptions extends ServiceOptions, RegistrationOptions {
   /** Aborts the wait for the first registration. It has no effect afterwards. */
   readonly signal?: AbortSignal
   /** A pino-compatible logger. By default nothing is logged. */
@@ -26,14 +26,14 @@ export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
 /** A service that is registered until it is closed. */
 export interface Registered {
   /** The local status. It is available even while the store is unreachable. */
-  readonly status: AnnouncementStatus
+  readonly status: LocalInstanceStatus
   /** Takes the instance out of service. Resolves once the store has the change. @throws ClientError; the signal's reason. */
-  drain(options?: WaitOptions): Promise<void>
+  drain(options?: DrainOptions): Promise<void>
   /**
    * Cancels a drain, including one made by `muster drain`. Resolves once the store has the change.
    * @throws ClientError; the signal's reason.
    */
-  undrain(options?: WaitOptions): Promise<void>
+  undrain(options?: DrainOptions): Promise<void>
   /** Compares the keys with the store soon, ahead of the next periodic comparison. */
   resync(): void
   /** Stops and deregisters the instance. Resolves to true if none of its keys is left in the store. Never rejects. */
@@ -41,20 +41,20 @@ export interface Registered {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-export interface WaitOptions {
+export interface DrainOptions {
   /** Aborts only the wait. The change is still written once the store is reachable. */
   readonly signal?: AbortSignal | undefined
 }
 
 export interface CloseOptions {
-  /** False leaves the keys to expire by their TTL, so that a successor can take over. */
+  /** False leaves the keys to expire by their TTL, so that the next process can take them over. */
   readonly deregister?: boolean
   /** The timeout for deregistering. Default: 5 s. */
   readonly timeoutMs?: number
 }
 
 /** The client methods that `register` needs. */
-export type RegisterClient = KeysClient & Pick<Keys, 'closed' | 'follow'>
+export type RegisterClient = KeyStoreClient & Pick<Keys, 'closed' | 'follow'>
 
 const CLOSE_MS_MAX = 5_000
 /** A shorter deregistration timeout after a 401, since the store will probably refuse the removal too. */
@@ -74,50 +74,50 @@ const REFUSED_CLOSE_MS_MAX = 1_000
  * ClientError `MUSTER_CLIENT_CLOSED`; the signal's reason.
  */
 export async function register(client: RegisterClient, options: RegisterOptions): Promise<Registered> {
-  const settings = resolveAnnounceOptions(options)
-  const { signal, logger = SILENT } = options
+  const settings = resolveRegistrationOptions(options)
+  const { signal, logger = SILENT_LOG } = options
   signal?.throwIfAborted()
-  const outages = new AuthFailureDetector(logger)
-  let requestMs = requestTimeoutMs(settings.refreshMs)
-  const store = clientStore(client, () => requestMs)
-  const announcement = new Announcement(resolveService(options, settings.ttl), {
+  const outageLog = new AuthFailureDetector(logger)
+  let timeoutPerRequestMs = requestTimeoutMs(settings.refreshMs)
+  const store = createKeyStore(client, () => timeoutPerRequestMs)
+  const publisher = new InstancePublisher(resolveService(options, settings.ttl), {
     store,
     drains: new DrainWatch(followSingleDirectory(client), store, settings.refreshMs),
-    heartbeat: new Heartbeat(store, settings.refreshMs),
+    heartbeat: new SharedHeartbeat(store, settings.refreshMs),
     settings,
-    storeGate: new Semaphore(1),
-    checkGate: new Semaphore(1),
-    outages,
+    storeSemaphore: new Semaphore(1),
+    checkSemaphore: new Semaphore(1),
+    outageLog,
     log: logger,
   })
-  const move = (): void => {
-    const moved = movedService(announcement.service, logger)
-    if (moved !== undefined) announcement.change(moved)
+  const updateAddress = (): void => {
+    const moved = withUpdatedAddress(publisher.service, logger)
+    if (moved !== undefined) publisher.updateService(moved)
   }
-  const stopWatching = options.host === undefined ? watchAddresses(move) : undefined
+  const stopWatching = options.host === undefined ? watchAddresses(updateAddress) : undefined
   // Stop when the client closes. Otherwise the retry timers would keep the process alive forever.
-  const end = (): void => void close(false, CLOSE_MS_MAX)
+  const onClientClosed = (): void => void close(false, CLOSE_MS_MAX)
   const close = (deregister: boolean, timeoutMs: number): Promise<boolean> => {
-    client.closed.removeEventListener('abort', end)
+    client.closed.removeEventListener('abort', onClientClosed)
     stopWatching?.()
     // Shorten the request timeout, so that a hanging member leaves time to deregister at another.
-    requestMs = Math.min(requestMs, requestTimeoutMs(timeoutMs / 2))
-    return announcement.close(deregister, timeoutMs)
+    timeoutPerRequestMs = Math.min(timeoutPerRequestMs, requestTimeoutMs(timeoutMs / 2))
+    return publisher.close(deregister, timeoutMs)
   }
-  if (client.closed.aborted) end()
-  else client.closed.addEventListener('abort', end, { once: true })
+  if (client.closed.aborted) onClientClosed()
+  else client.closed.addEventListener('abort', onClientClosed, { once: true })
   const registered: Registered = {
     get status() {
-      return announcement.status
+      return publisher.status
     },
-    drain: (wait) => runUnlessAborted(client, () => announcement.drain(), wait?.signal),
-    undrain: (wait) => runUnlessAborted(client, () => announcement.undrain(), wait?.signal),
-    resync: () => announcement.resync(),
+    drain: (wait) => runUnlessAborted(client, () => publisher.drain(), wait?.signal),
+    undrain: (wait) => runUnlessAborted(client, () => publisher.undrain(), wait?.signal),
+    resync: () => publisher.resync(),
     close: ({ deregister = true, timeoutMs = CLOSE_MS_MAX } = {}) => close(deregister, timeoutMs),
     [Symbol.asyncDispose]: async () => void (await close(true, CLOSE_MS_MAX)),
   }
   try {
-    await runUnlessAborted(client, () => Promise.race([announcement.settled(), outages.refused]), signal)
+    await runUnlessAborted(client, () => Promise.race([publisher.untilStored(), outageLog.firstUnauthorized]), signal)
     return registered
   } catch (error) {
     await close(true, isUnauthorized(error) ? REFUSED_CLOSE_MS_MAX : CLOSE_MS_MAX)
@@ -152,27 +152,27 @@ async function runUnlessAborted(
 
 /** An outage log that also reports the first 401 response, which retrying would not fix. */
 class AuthFailureDetector extends OutageLog {
-  readonly #refused = Promise.withResolvers<never>()
+  readonly #firstUnauthorized = Promise.withResolvers<never>()
 
   constructor(log: AgentLog) {
     super(log)
     // After the first registration, a 401 is retried like any other failure and this promise has no consumer.
-    this.#refused.promise.catch(() => undefined)
+    this.#firstUnauthorized.promise.catch(() => undefined)
   }
 
   /** Rejects with the first 401 error. */
-  get refused(): Promise<never> {
-    return this.#refused.promise
+  get firstUnauthorized(): Promise<never> {
+    return this.#firstUnauthorized.promise
   }
 
-  override failed(error: Error): void {
-    super.failed(error)
-    if (isUnauthorized(error)) this.#refused.reject(error)
+  override recordFailure(error: Error): void {
+    super.recordFailure(error)
+    if (isUnauthorized(error)) this.#firstUnauthorized.reject(error)
   }
 
-  override keyRefused(path: string, error: ApiError): void {
-    super.keyRefused(path, error)
-    if (isUnauthorized(error)) this.#refused.reject(error)
+  override recordKeyRefused(path: string, error: ApiError): void {
+    super.recordKeyRefused(path, error)
+    if (isUnauthorized(error)) this.#firstUnauthorized.reject(error)
   }
 }
 

@@ -1,12 +1,13 @@
 /**
  * Keeps the keys of one instance in the store: writes, renews, compares and removes them, with backoff after failures. It registers again
- * if keys disappear, and yields to a later registration with the same id.
+ * if keys disappear. It yields (stops writing) to a later registration with the same id.
  *
- * The requests of one registration are sequential. So within each layout, an address is never written before its record, and a removal
- * never overtakes the write that it undoes. A failure in one layout does not block the others.
+ * A layout is the set of keys that one kind of reader expects, such as a JSON record and an address. The requests of one registration are
+ * sequential. So within each layout, an address is never written before its record, and a removal never overtakes the write that it undoes.
+ * A failure in one layout does not block the others.
  */
 
-import { keysOf, type PlacedKey } from '../../catalog/layouts/keys.ts'
+import { type RegistrationKey, registrationKeysOf } from '../../catalog/layouts/keys.ts'
 import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
@@ -15,10 +16,10 @@ import { backoffMs } from '../../platform/backoff.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
 import type { AgentContext } from './context.ts'
-import { type Heartbeat, initialDelayMs, type Renewable } from './heartbeat.ts'
-import { hasOtherAddress, KeyOwner, type OtherOwner } from './key-owner.ts'
-import { isRefusal, type OutageLog } from './outage-log.ts'
-import type { StoreState } from './ports.ts'
+import { initialDelayMs, type Renewable, type SharedHeartbeat } from './heartbeat.ts'
+import { isPermanentRejection, type OutageLog } from './outage-log.ts'
+import { hasOtherAddress, type OtherOwner, OwnershipChecker } from './ownership-checker.ts'
+import type { RegistrationState } from './ports.ts'
 import { hasKnownHealth } from './previous-registration.ts'
 import { Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
@@ -28,39 +29,42 @@ import { WrittenKeys } from './written-keys.ts'
 const CLOSE_GRACE_MS = 300
 const BACKOFF_MS_MAX = 5_000
 
-type RegistrationParts = Pick<AgentContext, 'store' | 'settings' | 'storeGate' | 'heartbeat' | 'outages' | 'log'>
+type RegistrationContext = Pick<
+  AgentContext,
+  'store' | 'settings' | 'storeSemaphore' | 'heartbeat' | 'outageLog' | 'log'
+>
 
 /** Handles the case that an instance with another address has the same id. */
 interface IdCollisionHandler {
   /** Whether the first write is create-only. Otherwise it replaces any existing value. */
-  readonly claimsFirst: boolean
-  move(): void
+  readonly isCreateOnly: boolean
+  useFallbackId(): void
 }
 
 export class Registration implements Renewable {
-  readonly #heartbeat: Heartbeat
+  readonly #heartbeat: SharedHeartbeat
   readonly #settings: RegistrationSettings
-  readonly #gate: Semaphore
-  readonly #outages: OutageLog
-  readonly #keyOwner: KeyOwner
+  readonly #semaphore: Semaphore
+  readonly #outageLog: OutageLog
+  readonly #ownership: OwnershipChecker
   readonly #log: AgentLog
   readonly #collision: IdCollisionHandler | undefined
-  readonly #alarm = new Sleeper()
+  readonly #sleeper = new Sleeper()
   readonly #shutdown = new AbortController()
   readonly #written: WrittenKeys
   readonly #refresher: Refresher
   #instance: ServiceInstance | undefined
   #exposedPort = 0
-  #desired: readonly PlacedKey[] = []
+  #desired: readonly RegistrationKey[] = []
   #desiredVersion = 0
   #storedVersion = 0
-  #settling: PromiseWithResolvers<void> | undefined
+  #storedWaiter: PromiseWithResolvers<void> | undefined
   #stopped = false
   /** Whether we have owned the id. If so, any other owner registered after us. */
-  #wasOurs = false
+  #hasOwnedId = false
   #hadKnownHealth = false
   #hasYielded = false
-  #state: StoreState = 'pending'
+  #state: RegistrationState = 'pending'
   #error: Error | undefined
   #inSyncAtMs: number | undefined
   #failures = 0
@@ -72,21 +76,21 @@ export class Registration implements Renewable {
 
   /** @param collision If omitted, the later registration wins. */
   constructor(
-    { store, settings, storeGate, heartbeat, outages, log }: RegistrationParts,
+    { store, settings, storeSemaphore, heartbeat, outageLog, log }: RegistrationContext,
     collision?: IdCollisionHandler,
   ) {
     this.#collision = collision
     this.#heartbeat = heartbeat
     this.#written = new WrittenKeys(store)
     this.#settings = settings
-    this.#gate = storeGate
-    this.#outages = outages
-    this.#keyOwner = new KeyOwner(store, settings.layouts)
-    this.#refresher = new Refresher(store, this.#written, this.#keyOwner, log)
+    this.#semaphore = storeSemaphore
+    this.#outageLog = outageLog
+    this.#ownership = new OwnershipChecker(store, settings.layouts)
+    this.#refresher = new Refresher(store, this.#written, this.#ownership, log)
     this.#log = log
   }
 
-  get state(): StoreState {
+  get state(): RegistrationState {
     return this.#state
   }
 
@@ -96,7 +100,7 @@ export class Registration implements Renewable {
   }
 
   /** Milliseconds since the store last matched the desired keys. Undefined if it never did. */
-  get agreedMsAgo(): number | undefined {
+  get msSinceInSync(): number | undefined {
     return this.#inSyncAtMs === undefined ? undefined : performance.now() - this.#inSyncAtMs
   }
 
@@ -104,39 +108,40 @@ export class Registration implements Renewable {
     return this.#instance?.ttl ?? 0
   }
 
-  get aliveKeys(): readonly PlacedKey[] {
+  get renewableKeys(): readonly RegistrationKey[] {
     return this.#written.renewable().map(({ key }) => key)
   }
 
-  get settledKeys(): readonly PlacedKey[] | undefined {
+  get stableKeys(): readonly RegistrationKey[] | undefined {
     const isBusy = this.#failures > 0 || this.#storedVersion !== this.#desiredVersion
     return isBusy || this.#stopped || this.#hasYielded ? undefined : this.#desired
   }
 
-  renewed(): void {
-    // Otherwise the loop is busy, and will update the state itself.
-    if (this.settledKeys !== undefined) this.#markInSync()
+  onRenewed(): void {
+    // While keys are changing, the loop will update the state itself.
+    if (this.stableKeys !== undefined) this.#markInSync()
   }
 
-  recovered(): void {
+  onRecovered(): void {
     this.#log.warn({ path: this.#desired[0]?.path }, 'the registration was removed: registering again')
     // Permanent keys are not renewed, and are gone too if the store has come back empty.
-    for (const key of this.#desired) if (key.kind === 'shared') this.#written.markPending(key)
-    this.#alarm.wake()
-    this.renewed()
+    for (const key of this.#desired) if (key.kind === 'permanent') this.#written.markPending(key)
+    this.#sleeper.wake()
+    this.onRenewed()
   }
 
-  missed(error: ClientError): void {
+  onRenewalFailed(error: ClientError): void {
     this.#recordFailure(error)
   }
 
-  refreshAlone(): void {
+  refreshOwnKeys(): void {
     this.#refreshAtMs = 0
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   /**
-   * Sets the desired state. Undefined removes the instance. Returns at once; see `settled`. The name and id must not change between calls.
+   * Sets the desired state. Undefined removes the instance. Returns at once; see `untilStored`. The name and id must not change between
+   * calls.
    * @param exposedPort The port inside the container.
    */
   setDesired(instance: ServiceInstance | undefined, exposedPort = instance?.port): void {
@@ -145,32 +150,32 @@ export class Registration implements Renewable {
     this.#desired = instance === undefined ? [] : this.#keysOf(instance)
     this.#desiredVersion++
     this.#running ??= this.#run()
-    // An earlier agent may have left its address.
+    // If the instance is unhealthy, compare now, because an earlier agent may have left its address in the store.
     if (instance !== undefined && !this.#hadKnownHealth && hasKnownHealth(instance)) {
       this.#hadKnownHealth = true
       if (!isRoutable(instance)) this.resync()
     }
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   /**
    * Resolves once the store has the latest desired state, or a later registration has taken the id. Stays pending while the store is
    * unreachable. Rejects if the registration is closed first.
    */
-  settled(): Promise<void> {
+  untilStored(): Promise<void> {
     if (this.#storedVersion === this.#desiredVersion) return Promise.resolve()
     if (this.#stopped) return Promise.reject(new Error('the registration is closed'))
-    if (this.#settling === undefined) {
-      this.#settling = Promise.withResolvers()
-      this.#settling.promise.catch(() => {})
+    if (this.#storedWaiter === undefined) {
+      this.#storedWaiter = Promise.withResolvers()
+      this.#storedWaiter.promise.catch(() => {})
     }
-    return this.#settling.promise
+    return this.#storedWaiter.promise
   }
 
   /** Compares with the store now. */
   resync(): void {
     this.#resyncAtMs = 0
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   /**
@@ -180,21 +185,21 @@ export class Registration implements Renewable {
   async close(deregister: boolean, timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs
     this.#stopped = true
-    this.#alarm.wake()
+    this.#sleeper.wake()
     const abortTimer = setTimeout(() => this.#shutdown.abort(), Math.min(CLOSE_GRACE_MS, timeoutMs))
     await this.#running
     clearTimeout(abortTimer)
-    this.#settling?.reject(new Error('the registration was closed'))
+    this.#storedWaiter?.reject(new Error('the registration was closed'))
     this.#state = 'closed'
     if (!deregister) return this.#written.size === 0
     this.#desired = []
     const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
     for (let tries = 1; this.#written.size > 0 && !signal.aborted; tries++) {
       try {
-        const failures = await this.#gate.run(() => this.#reconcile(signal))
+        const failures = await this.#semaphore.run(() => this.#reconcile(signal))
         this.#error = failures[0]
         // A refused removal will not succeed before the deadline either.
-        if (failures.length > 0 && failures.every(isRefusal)) break
+        if (failures.length > 0 && failures.every(isPermanentRejection)) break
       } catch (error) {
         if (!(error instanceof ClientError) && !signal.aborted) throw error
         this.#error = error as Error
@@ -202,22 +207,22 @@ export class Registration implements Renewable {
       if (this.#written.size === 0) break
       await new Sleeper().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
     }
-    return [...this.#written.values()].every(({ key }) => key.kind === 'shared' || key.kind === 'common')
+    return [...this.#written.values()].every(({ key }) => key.kind === 'permanent' || key.kind === 'serviceWide')
   }
 
   async #run(): Promise<void> {
     const { refreshMs, resyncMs } = this.#settings
-    using _joined = { [Symbol.dispose]: this.#heartbeat.join(this) }
+    using _heartbeatMembership = { [Symbol.dispose]: this.#heartbeat.add(this) }
     this.#scheduleRefresh(performance.now() + initialDelayMs(refreshMs))
     this.#resyncAtMs = performance.now() + resyncMs * (0.5 + Math.random() / 2)
     while (!this.#stopped) {
       try {
-        await this.#gate.run(() => this.#step())
-        await this.#alarm.sleepUntil(Math.min(this.#refreshAtMs, this.#resyncAtMs))
+        await this.#semaphore.run(() => this.#step())
+        await this.#sleeper.sleepUntil(Math.min(this.#refreshAtMs, this.#resyncAtMs))
       } catch (error) {
         if (this.#stopped) return
         if (!(error instanceof ClientError)) throw error
-        await this.#alarm.sleepUntil(performance.now() + this.#backoffAfter(error))
+        await this.#sleeper.sleepUntil(performance.now() + this.#backoffAfter(error))
       }
     }
   }
@@ -233,7 +238,7 @@ export class Registration implements Renewable {
       const { refreshMs } = this.#settings
       const nextMs = nowMs + (this.#refreshAtMs === 0 ? initialDelayMs(refreshMs) : refreshMs)
       const otherOwner = this.#hasYielded ? undefined : await this.#refresher.refresh(this.ttl, signal)
-      if (otherOwner !== undefined) this.#yield(otherOwner)
+      if (otherOwner !== undefined) this.#yieldTo(otherOwner)
       if (this.#hasYielded) await this.#resumeIfOwnerGone(signal)
       this.#scheduleRefresh(nextMs)
     }
@@ -246,11 +251,11 @@ export class Registration implements Renewable {
     if (failures[0] !== undefined) throw failures[0]
     this.#failures = 0
     // This step may have sent no request, so it does not prove that the store is reachable.
-    if (!this.#heartbeat.isFailing || this.aliveKeys.length === 0) this.#markInSync()
+    if (!this.#heartbeat.isFailing || this.renewableKeys.length === 0) this.#markInSync()
     if (version !== this.#desiredVersion) return
     this.#storedVersion = version
-    this.#settling?.resolve()
-    this.#settling = undefined
+    this.#storedWaiter?.resolve()
+    this.#storedWaiter = undefined
   }
 
   /**
@@ -261,73 +266,79 @@ export class Registration implements Renewable {
     const desired = this.#desired
     const paths = new Set(desired.map(({ path }) => path))
     const surplus = [...this.#written.values()].reverse().filter(({ key }) => !paths.has(key.path))
-    const isMissing = (key: PlacedKey): boolean => this.#written.needsWrite(key)
+    const isMissing = (key: RegistrationKey): boolean => this.#written.needsWrite(key)
     if (this.#hasYielded || (surplus.length === 0 && !desired.some(isMissing))) return []
     await this.#heartbeat.untilRecovered(signal)
     const otherOwner = await this.#findOtherOwner(desired, signal)
     if (otherOwner !== undefined) {
-      this.#yield(otherOwner)
+      this.#yieldTo(otherOwner)
       return []
     }
     const failures = new Map<LayoutName, ClientError>()
     if (surplus.length > 0) await this.#updateRecordFirst(desired, signal)
     for (const written of surplus) {
       const containsOurValue = (): Promise<boolean | undefined> => this.#containsOurValue(written.key, signal)
-      await this.#attempt(written.key, failures, () => this.#written.remove(written, containsOurValue, signal))
+      await this.#tryInLayout(written.key, failures, () => this.#written.remove(written, containsOurValue, signal))
     }
     for (const key of desired) {
       // Stop if the desired keys have changed meanwhile, since the change may remove this address.
       if (desired !== this.#desired) break
-      if (isMissing(key)) await this.#attempt(key, failures, () => this.#write(key, signal))
+      if (isMissing(key)) await this.#tryInLayout(key, failures, () => this.#write(key, signal))
     }
     return [...failures.values()]
   }
 
-  async #findOtherOwner(desired: readonly PlacedKey[], signal: AbortSignal): Promise<OtherOwner | undefined> {
-    if (!this.#wasOurs)
-      return this.#collision?.claimsFirst ? this.#keyOwner.claim(desired, this.ttl, this.#written, signal) : undefined
+  async #findOtherOwner(desired: readonly RegistrationKey[], signal: AbortSignal): Promise<OtherOwner | undefined> {
+    if (!this.#hasOwnedId)
+      return this.#collision?.isCreateOnly ? this.#ownership.claim(desired, this.ttl, this.#written, signal) : undefined
     const keys = [...[...this.#written.values()].map(({ key }) => key), ...desired]
-    return this.#keyOwner.findOtherOwner(new Map(keys.map((key) => [key.path, key])).values(), signal)
+    return this.#ownership.findOtherOwner(new Map(keys.map((key) => [key.path, key])).values(), signal)
   }
 
-  async #attempt({ path, layout }: PlacedKey, failures: Map<LayoutName, ClientError>, work: () => Promise<void>) {
+  async #tryInLayout(
+    { path, layout }: RegistrationKey,
+    failures: Map<LayoutName, ClientError>,
+    work: () => Promise<void>,
+  ) {
     if (failures.has(layout)) return
     try {
       await work()
-      this.#outages.keyAccepted(path)
+      this.#outageLog.recordKeyAccepted(path)
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       failures.set(layout, error)
-      if (isRefusal(error)) this.#outages.keyRefused(path, error)
+      if (isPermanentRejection(error)) this.#outageLog.recordKeyRefused(path, error)
     }
   }
 
-  async #write(key: PlacedKey, signal: AbortSignal): Promise<void> {
-    this.#keyOwner.rememberValue(key)
+  async #write(key: RegistrationKey, signal: AbortSignal): Promise<void> {
+    this.#ownership.rememberValue(key)
     await this.#written.write(key, this.ttl, signal)
-    if (this.#keyOwner.identifiesOwner(key)) this.#wasOurs = true
+    if (this.#ownership.identifiesOwner(key)) this.#hasOwnedId = true
   }
 
   /**
    * Rewrites an existing record with the new status before the address is removed. Otherwise the instance would be missing from every list
    * in between, and Prometheus would drop it for a while. The address is removed even if this fails.
    */
-  async #updateRecordFirst(desired: readonly PlacedKey[], signal: AbortSignal): Promise<void> {
+  async #updateRecordFirst(desired: readonly RegistrationKey[], signal: AbortSignal): Promise<void> {
     const record = desired.find(({ layout, identifiesOwner }) => layout === 'registrator' && identifiesOwner === true)
     if (record === undefined || this.#written.get(record.path)?.confirmed !== true || !this.#written.needsWrite(record))
       return
-    await this.#attempt(record, new Map(), () => this.#write(record, signal))
+    await this.#tryInLayout(record, new Map(), () => this.#write(record, signal))
   }
 
   #scheduleRefresh(atMs: number): void {
-    this.#refreshAtMs = this.#heartbeat.isShared && !this.#hasYielded ? Number.POSITIVE_INFINITY : atMs
+    this.#refreshAtMs = this.#heartbeat.usesBulkRenewal && !this.#hasYielded ? Number.POSITIVE_INFINITY : atMs
   }
 
   /** Reads every key that the instance may have, and marks those that differ for rewriting or removal. */
   async #compare(isRequested: boolean, signal: AbortSignal): Promise<void> {
     // Skip the keys that the shared heartbeat already compares on each renewal.
-    const known = new Set(this.#heartbeat.isShared && !isRequested ? this.aliveKeys.map(({ path }) => path) : [])
-    for (const key of this.#keysWhenHealthy().filter(({ path }) => !known.has(path))) {
+    const renewedPaths = new Set(
+      this.#heartbeat.usesBulkRenewal && !isRequested ? this.renewableKeys.map(({ path }) => path) : [],
+    )
+    for (const key of this.#keysWhenHealthy().filter(({ path }) => !renewedPaths.has(path))) {
       try {
         const desired = this.#desired.find(({ path }) => path === key.path)
         const otherOwner = await this.#refresher.compare(
@@ -336,54 +347,55 @@ export class Registration implements Renewable {
           () => this.#containsOurValue(key, signal),
           signal,
         )
-        if (otherOwner !== undefined) return this.#yield(otherOwner)
+        if (otherOwner !== undefined) return this.#yieldTo(otherOwner)
       } catch (error) {
-        if (!isRefusal(error)) throw error
-        this.#outages.keyRefused(key.path, error)
+        if (!isPermanentRejection(error)) throw error
+        this.#outageLog.recordKeyRefused(key.path, error)
       }
     }
   }
 
-  #yield(otherOwner: OtherOwner): void {
+  #yieldTo(otherOwner: OtherOwner): void {
     this.#written.clear()
     this.#hasYielded = true
     this.#refreshAtMs = Math.min(this.#refreshAtMs, performance.now() + this.#settings.refreshMs)
-    if (this.#collision !== undefined && hasOtherAddress(otherOwner, this.#keysWhenHealthy())) this.#collision.move()
+    if (this.#collision !== undefined && hasOtherAddress(otherOwner, this.#keysWhenHealthy()))
+      this.#collision.useFallbackId()
     else this.#log.warn(otherOwner, 'a later registration has this id: leaving it alone until it is gone')
   }
 
   async #resumeIfOwnerGone(signal: AbortSignal): Promise<void> {
-    if (!(await this.#keyOwner.isFree(this.#keysWhenHealthy(), signal))) return
+    if (!(await this.#ownership.isFree(this.#keysWhenHealthy(), signal))) return
     this.#hasYielded = false
-    this.#wasOurs = false
+    this.#hasOwnedId = false
     this.#log.warn({ path: this.#keysWhenHealthy()[0]?.path }, 'the later registration is gone: registering again')
   }
 
-  #containsOurValue({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
-    const inside = this.#keysWhenHealthy().find((each) => each.identifiesOwner === true && each.layout === layout)
-    return this.#keyOwner.containsOurValue(path, inside, signal)
+  #containsOurValue({ path, layout }: RegistrationKey, signal: AbortSignal): Promise<boolean | undefined> {
+    const ownerKey = this.#keysWhenHealthy().find((each) => each.identifiesOwner === true && each.layout === layout)
+    return this.#ownership.containsOurValue(path, ownerKey, signal)
   }
 
   /** All the keys that the instance may have. */
-  #keysWhenHealthy(): readonly PlacedKey[] {
+  #keysWhenHealthy(): readonly RegistrationKey[] {
     return this.#keysOf({ ...(this.#instance as ServiceInstance), status: 'passing' })
   }
 
-  #keysOf(instance: ServiceInstance): readonly PlacedKey[] {
+  #keysOf(instance: ServiceInstance): readonly RegistrationKey[] {
     const { layouts, prefix, domain } = this.#settings
-    return keysOf(instance, layouts, { prefix, domain, exposedPort: this.#exposedPort })
+    return registrationKeysOf(instance, layouts, { prefix, domain, exposedPort: this.#exposedPort })
   }
 
   #markInSync(): void {
-    this.#outages.succeeded()
+    this.#outageLog.recordSuccess()
     this.#state = this.#hasYielded ? 'yielded' : 'registered'
     this.#error = undefined
     this.#inSyncAtMs = performance.now()
   }
 
   #recordFailure(error: ClientError): void {
-    this.#outages.failed(error)
-    this.#state = isRefusal(error) ? 'refused' : 'away'
+    this.#outageLog.recordFailure(error)
+    this.#state = isPermanentRejection(error) ? 'refused' : 'away'
     this.#error = error
   }
 

@@ -12,7 +12,7 @@ import type { AgentLog } from '../log.ts'
 import { type CheckOptions, type HealthCheck, resolveCheck } from './checks/check.ts'
 import { parseCheckText } from './checks/kinds.ts'
 import type { AddressFilter } from './own-address.ts'
-import { hasAddressFilter, nextAddress, ownAddress } from './own-address.ts'
+import { hasAddressFilter, ownAddress, replacementAddress } from './own-address.ts'
 
 /** A service instance as the user describes it. */
 export interface ServiceOptions {
@@ -42,7 +42,7 @@ export interface ServiceOptions {
   readonly checkedElsewhere?: boolean
   /** The status until the external check reports. Default: `critical`. A `check` has its own `initialStatus`. */
   readonly initialStatus?: 'passing' | 'critical'
-  /** Allows any name and id that form a valid key. See `NameRules`. */
+  /** Allows any name and id that form a valid key, as the original Registrator did. See `NameRules`. */
   readonly asWritten?: boolean
 }
 
@@ -113,9 +113,9 @@ export function resolveService(options: ServiceOptions, ttl: number, hostName = 
 }
 
 /** Returns the service with this machine's new address, or undefined if its address need not change. */
-export function movedService(service: Service, log: AgentLog): Service | undefined {
+export function withUpdatedAddress(service: Service, log: AgentLog): Service | undefined {
   const { follows, check } = service
-  const host = follows && nextAddress(service.instance.host, follows)
+  const host = follows && replacementAddress(service.instance.host, follows)
   if (host === undefined) return undefined
   const instance = { ...service.instance, host }
   log.info(
@@ -129,7 +129,7 @@ export function movedService(service: Service, log: AgentLog): Service | undefin
   }
 }
 
-/** The key that identifies an instance within one agent. */
+/** The `name/id` string that identifies an instance within one agent. It is not a key in the store. */
 export function keyOfInstance({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): string {
   return `${name}/${id}`
 }

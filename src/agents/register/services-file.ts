@@ -17,7 +17,7 @@ import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
 import { JsonTokens } from '../../platform/json-tokens.ts'
-import { closedObject, isRecord, parseWith, recordOf } from '../../platform/schema.ts'
+import { isRecord, parseWith, recordOf, strictObject } from '../../platform/schema.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
@@ -34,9 +34,12 @@ const VERBATIM_FIELDS: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers
 
 const STRING = v.exactOptional(v.string())
 const NUMBER = v.exactOptional(v.number())
-const NO_DURATION = 'expected a duration: seconds, or a value like 500ms, 15s or 2m'
+const INVALID_DURATION_MESSAGE = 'expected a duration: seconds, or a value like 500ms, 15s or 2m'
 const SECONDS = v.exactOptional(
-  v.union([v.number(), v.pipe(v.string(), v.transform(parseSeconds), v.number(NO_DURATION))], NO_DURATION),
+  v.union(
+    [v.number(), v.pipe(v.string(), v.transform(parseSeconds), v.number(INVALID_DURATION_MESSAGE))],
+    INVALID_DURATION_MESSAGE,
+  ),
 )
 const STATUS = v.exactOptional(v.picklist(['passing', 'critical']))
 const SCALAR = v.nullable(v.union([v.string(), v.number(), v.boolean()], 'expected a string'), '')
@@ -49,7 +52,7 @@ const CHECK_KINDS = {
 } satisfies Record<CheckKind, v.GenericSchema>
 
 const CHECK = v.pipe(
-  closedObject({
+  strictObject({
     ...CHECK_KINDS,
     interval: SECONDS,
     timeout: SECONDS,
@@ -77,7 +80,7 @@ const CHECK = v.pipe(
   ),
 )
 
-const SERVICE = closedObject({
+const SERVICE = strictObject({
   name: STRING,
   port: NUMBER,
   host: STRING,

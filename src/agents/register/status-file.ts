@@ -1,8 +1,8 @@
 /**
  * Writes the agent's status to a file, for programs that cannot query the agent.
  *
- * The file is replaced atomically on each change. It shows the local state, so a store outage never empties it. `agreedSecondsAgo` is left
- * out, or the file would change every second.
+ * The file is replaced atomically on each change. It shows the local state, so a store outage never empties it. `agreedSecondsAgo`, the
+ * time since the store last matched, is left out, or the file would change every second.
  */
 import { replaceFile } from '../../platform/replace-file.ts'
 import type { AgentLog } from '../log.ts'

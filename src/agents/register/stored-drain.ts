@@ -1,5 +1,5 @@
 /**
- * Tracks the drain key of one instance in the store.
+ * Tracks the drain key of one instance in the store. While that key exists, the instance is out of service.
  *
  * The key is read before anything is registered, and again whenever `drain-watch.ts` reports a different value. Only these sequential,
  * linearizable reads change the state. The watch may lag, and would briefly put a drained instance back in service.
@@ -9,7 +9,7 @@ import type { ServiceInstance } from '../../catalog/record.ts'
 import { ClientError } from '../../client/errors.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentContext } from './context.ts'
-import { isRefusal } from './outage-log.ts'
+import { isPermanentRejection } from './outage-log.ts'
 
 const BACKOFF_MS_MAX = 5_000
 
@@ -17,14 +17,14 @@ export class StoredDrain {
   /** The reason for the drain. Undefined if the instance is not drained. */
   reason: string | undefined
   /** Whether the store has responded to a read at least once. */
-  isKnown = false
+  hasBeenRead = false
   /** The error of the last read, if it failed. */
   error: Error | undefined
   readonly #path: string
   readonly #context: AgentContext
   readonly #onRead: () => void
   readonly #shutdown = new AbortController()
-  readonly #stopFollowing: (() => void) | undefined
+  readonly #unsubscribe: (() => void) | undefined
   #needsRead = false
   #needsRemoval = false
   #reading: Promise<void> | undefined
@@ -35,14 +35,14 @@ export class StoredDrain {
     this.#path = `${directory}/${id}`
     this.#context = context
     this.#onRead = onRead
-    this.#stopFollowing = context.drains?.follow(directory, (values) => {
-      if (this.#reading !== undefined || values(this.#path) !== this.reason) void this.read()
+    this.#unsubscribe = context.drains?.subscribe(directory, (valueAt) => {
+      if (this.#reading !== undefined || valueAt(this.#path) !== this.reason) void this.read()
     })
     void this.read()
   }
 
   /** Resolves when the read in progress has finished, or was cancelled by `close`. */
-  async settled(): Promise<void> {
+  async untilRead(): Promise<void> {
     await this.#reading
   }
 
@@ -61,23 +61,23 @@ export class StoredDrain {
   }
 
   async close(): Promise<void> {
-    this.#stopFollowing?.()
+    this.#unsubscribe?.()
     this.#shutdown.abort()
     await this.#reading
   }
 
   async #readUntilCurrent(): Promise<void> {
-    const { storeGate, outages, settings } = this.#context
+    const { storeSemaphore, outageLog, settings } = this.#context
     const { signal } = this.#shutdown
     for (let failures = 0; this.#needsRead && !signal.aborted; ) {
       try {
-        await storeGate.run(() => this.#readOnce(signal))
+        await storeSemaphore.run(() => this.#readOnce(signal))
       } catch (error) {
         if (signal.aborted) break
         if (!(error instanceof ClientError)) throw error
         this.#needsRead = true
         this.error = error
-        outages.failed(error)
+        outageLog.recordFailure(error)
         failures += 1
         await pause(backoffMs(failures, Math.min(BACKOFF_MS_MAX, settings.refreshMs / 2)), signal)
       }
@@ -96,10 +96,10 @@ export class StoredDrain {
       this.reason = found?.directory === false ? found.value : undefined
     } catch (error) {
       // An agent without read permission cannot be drained through the store, but still registers its instance.
-      if (!isRefusal(error)) throw error
+      if (!isPermanentRejection(error)) throw error
       this.#needsRemoval = false
     }
-    this.isKnown = true
+    this.hasBeenRead = true
     this.error = undefined
     if (!signal.aborted) this.#onRead()
   }

@@ -3,18 +3,18 @@
  *
  * It also writes and removes single keys according to their kind. `registration.ts` decides which keys, and when.
  */
-import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 import type { KeyStore } from './ports.ts'
 
 /** The most possible values remembered for a key after unacknowledged writes. An older value is left to expire by its TTL. */
 const CANDIDATES_MAX = 4
 
 export interface WrittenKey {
-  readonly key: PlacedKey
+  readonly key: RegistrationKey
   /** Whether the store is known to have `key.value`. */
   readonly confirmed: boolean
   /** The values that the key may have in the store. */
-  readonly values: readonly string[]
+  readonly possibleValues: readonly string[]
 }
 
 /** The keys by path, in the order in which they were written. */
@@ -29,30 +29,30 @@ export class WrittenKeys extends Map<string, WrittenKey> {
   /** The confirmed keys that have a TTL of their own. */
   renewable(): readonly WrittenKey[] {
     return [...this.values()].filter(
-      ({ key, confirmed }) => confirmed && key.kind !== 'shared' && key.kind !== 'inside',
+      ({ key, confirmed }) => confirmed && key.kind !== 'permanent' && key.kind !== 'inDirectory',
     )
   }
 
   /** Whether a key has to be written. */
-  needsWrite({ path, value }: PlacedKey): boolean {
+  needsWrite({ path, value }: RegistrationKey): boolean {
     const written = this.get(path)
     return written?.confirmed !== true || written.key.value !== value
   }
 
   /** Call this before sending a write. If the response is lost, the value counts as possibly written. */
-  markPending(key: PlacedKey): void {
-    const others = this.get(key.path)?.values.filter((other) => other !== key.value) ?? []
-    this.set(key.path, { key, confirmed: false, values: [key.value, ...others].slice(0, CANDIDATES_MAX) })
+  markPending(key: RegistrationKey): void {
+    const others = this.get(key.path)?.possibleValues.filter((other) => other !== key.value) ?? []
+    this.set(key.path, { key, confirmed: false, possibleValues: [key.value, ...others].slice(0, CANDIDATES_MAX) })
   }
 
   /** @param ttl whole seconds. @throws ClientError; the signal's reason. */
-  async write(key: PlacedKey, ttl: number, signal: AbortSignal): Promise<void> {
+  async write(key: RegistrationKey, ttl: number, signal: AbortSignal): Promise<void> {
     const { path, value, kind } = key
     this.markPending(key)
-    if (kind === 'shared') await this.#store.add(path, value, signal)
+    if (kind === 'permanent') await this.#store.add(path, value, signal)
     else if (kind === 'directory') await this.#store.makeDirectory(path, ttl, signal)
-    else await this.#store.write(path, value, kind === 'inside' ? undefined : ttl, signal)
-    this.set(path, { key, confirmed: true, values: [value] })
+    else await this.#store.write(path, value, kind === 'inDirectory' ? undefined : ttl, signal)
+    this.set(path, { key, confirmed: true, possibleValues: [value] })
   }
 
   /**
@@ -61,13 +61,14 @@ export class WrittenKeys extends Map<string, WrittenKey> {
    * @throws As `write`.
    */
   async remove(
-    { key, values }: WrittenKey,
+    { key, possibleValues }: WrittenKey,
     containsOurValue: () => Promise<boolean | undefined>,
     signal: AbortSignal,
   ): Promise<void> {
-    if (key.kind === 'own') {
-      // Delete only if the value is ours, because a successor with the same id may have replaced it.
-      for (const value of values) if ((await this.#store.removeIf(key.path, value, signal)) !== 'other') break
+    if (key.kind === 'instance') {
+      // Delete only if the value is ours, because a later registration with the same id may have replaced it.
+      for (const value of possibleValues)
+        if ((await this.#store.removeIfValue(key.path, value, signal)) !== 'other') break
     } else if (key.kind === 'directory') {
       // A directory that is still empty is one that we created.
       if ((await containsOurValue()) !== false) await this.#store.removeDirectory(key.path, signal)

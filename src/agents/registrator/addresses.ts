@@ -9,14 +9,14 @@ export interface AddressRules {
   readonly ip: string
   readonly ownAddress: string
   /** This machine's IPv6 address, for ports bound to `::`. Empty if it has none. */
-  readonly ownAddress6?: string
+  readonly ownIpv6Address?: string
   /** Register the container's own address and ports instead of the published ones. */
   readonly internal: boolean
   /** The name of a container label that holds the address. Empty if not used. */
   readonly ipLabel: string
 }
 
-export interface Port {
+export interface ContainerPort {
   readonly exposed: number
   readonly proto: 'tcp' | 'udp'
   readonly hostIp: string
@@ -31,20 +31,20 @@ const BRIDGE_MODES = new Set(['', 'default', 'bridge', 'nat', 'none', 'private',
 /** Swarm networks for published ports and outgoing traffic. Clients do not reach a service at its address there. */
 const SWARM_INTERNAL_NETWORKS = new Set(['ingress', 'docker_gwbridge'])
 
-export function portsOf({ Config, HostConfig, NetworkSettings }: Container): readonly Port[] {
+export function portsOf({ Config, HostConfig, NetworkSettings }: Container): readonly ContainerPort[] {
   const mode = HostConfig?.NetworkMode ?? ''
   // A container that shares the network of the host or of another container publishes no ports.
-  const isShared = mode === 'host' || mode.startsWith('container:')
+  const sharesNetwork = mode === 'host' || mode.startsWith('container:')
   const ports = new Map<string, { readonly binding: PortBinding | undefined; readonly isDirect: boolean }>()
   for (const port of Object.keys(Config?.ExposedPorts ?? {})) {
-    const binding = isShared ? { HostIp: '', HostPort: port.split('/')[0] ?? '' } : undefined
-    ports.set(port, { binding, isDirect: !isShared && !BRIDGE_MODES.has(mode.split(':')[0] ?? '') })
+    const binding = sharesNetwork ? { HostIp: '', HostPort: port.split('/')[0] ?? '' } : undefined
+    ports.set(port, { binding, isDirect: !sharesNetwork && !BRIDGE_MODES.has(mode.split(':')[0] ?? '') })
   }
   for (const [port, published] of Object.entries(NetworkSettings?.Ports ?? {})) {
     ports.set(port, { binding: published?.[0] ?? ports.get(port)?.binding, isDirect: false })
   }
   return [...ports]
-    .map(([port, { binding, isDirect }]): Port => {
+    .map(([port, { binding, isDirect }]): ContainerPort => {
       const [exposed, proto] = port.split('/')
       const { HostIp: hostIp = '', HostPort: hostPort = '' } = binding ?? {}
       return {
@@ -57,29 +57,36 @@ export function portsOf({ Config, HostConfig, NetworkSettings }: Container): rea
 
 /**
  * Returns the address at which clients reach a port, or undefined if there is none.
- * @param linked The container whose network this one shares (`--net=container:…`), if any.
+ * @param networkOwner The container whose network this one shares (`--net=container:…`), if any.
  */
 export function addressAt(
   container: Container,
-  port: Port,
+  port: ContainerPort,
   rules: AddressRules,
-  linked: Container | undefined,
+  networkOwner: Container | undefined,
 ): HostPort | undefined {
   const number = rules.internal || port.isDirect ? port.exposed : port.hostPort
   const labelled = rules.ipLabel === '' ? '' : (container.Config?.Labels?.[rules.ipLabel] ?? '')
-  const given = labelled || (linked === undefined && !rules.internal && !port.isDirect ? rules.ip : '')
-  const host = given === '' ? hostOf(container, port, rules, linked) : given.replace(/\/\d+$/, '')
+  const configuredAddress =
+    labelled || (networkOwner === undefined && !rules.internal && !port.isDirect ? rules.ip : '')
+  const host =
+    configuredAddress === '' ? hostOf(container, port, rules, networkOwner) : configuredAddress.replace(/\/\d+$/, '')
   // A port in the configured address takes precedence.
-  const hostAndPort = given === '' ? undefined : parseAddress(host)
+  const hostAndPort = configuredAddress === '' ? undefined : parseAddress(host)
   const address = hostAndPort ?? { host: host.replace(/^\[(.*)\]$/, '$1'), port: number }
   return address.host === '' || !isPort(address.port) ? undefined : address
 }
 
-function hostOf(container: Container, port: Port, rules: AddressRules, linked: Container | undefined): string {
-  if (linked !== undefined) return containerAddressOf(linked, rules)
+function hostOf(
+  container: Container,
+  port: ContainerPort,
+  rules: AddressRules,
+  networkOwner: Container | undefined,
+): string {
+  if (networkOwner !== undefined) return containerAddressOf(networkOwner, rules)
   if (rules.internal || port.isDirect) return containerAddressOf(container, rules)
   if (/^(|0\.0\.0\.0)$/.test(port.hostIp)) return rules.ownAddress
-  return port.hostIp === '::' ? rules.ownAddress6 || rules.ownAddress : port.hostIp
+  return port.hostIp === '::' ? rules.ownIpv6Address || rules.ownAddress : port.hostIp
 }
 
 /** A container's own address, which is the machine's on the host's network. */

@@ -16,7 +16,7 @@ import { type CheckKind, usesInstanceAddress } from '../register/checks/kinds.ts
 
 export interface CheckRules {
   /** The check for services that have none of their own, if any. */
-  readonly checkDefault: CheckOptions | undefined
+  readonly defaultCheck: CheckOptions | undefined
   /** The default `deregisterAfter` in seconds. Undefined means never. */
   readonly deregisterAfter: number | undefined
   /** Whether containers may define command checks, which the agent runs. */
@@ -24,11 +24,11 @@ export interface CheckRules {
 }
 
 /** A container's `SERVICE_…` values, keyed by the lower-case name without that prefix. */
-export type Metadata = Readonly<Record<string, string>>
+export type ServiceMetadata = Readonly<Record<string, string>>
 
 /** Limits in seconds on what a container may configure, since one agent checks all containers. */
-const INTERVAL_S = [1, 3_600] as const
-const TIMEOUT_S = [0.1, 60] as const
+const INTERVAL_S_RANGE = [1, 3_600] as const
+const TIMEOUT_S_RANGE = [0.1, 60] as const
 const DEREGISTER_S_MAX = 86_400
 const COUNT_MAX = 1_000
 const QUOTED_CHARS_MAX = 80
@@ -37,7 +37,7 @@ interface LabelContext {
   /** The label that is being parsed. */
   readonly label: string
   /** Returns the value of another label. */
-  readonly given: (label: string) => string | undefined
+  readonly settingOf: (label: string) => string | undefined
   readonly address: HostPort
   readonly allowsCommands: boolean
   readonly notes: string[]
@@ -58,27 +58,27 @@ const KIND_LABELS: Readonly<Record<CheckKind, KindLabels>> = {
 
 /** Returns the service's own check, or undefined if it has no usable one. @param notes Collects a message for each ignored value. */
 export function checkOf(
-  metadata: Metadata,
+  metadata: ServiceMetadata,
   address: HostPort,
   rules: CheckRules,
   notes: string[],
 ): CheckOptions | undefined {
   const target = targetOf(metadata, address, rules, notes)
   if (target === undefined) return undefined
-  const times = {
-    interval: readClampedSeconds(metadata, 'check_interval', INTERVAL_S, notes),
-    timeout: readClampedSeconds(metadata, 'check_timeout', TIMEOUT_S, notes),
+  const settings = {
+    interval: readClampedSeconds(metadata, 'check_interval', INTERVAL_S_RANGE, notes),
+    timeout: readClampedSeconds(metadata, 'check_timeout', TIMEOUT_S_RANGE, notes),
     deregisterAfter:
       readClampedSeconds(metadata, 'check_deregister_after', [0, DEREGISTER_S_MAX], notes) ?? rules.deregisterAfter,
     rise: readCount(metadata, 'check_rise', notes),
     fall: readCount(metadata, 'check_fall', notes),
     initialStatus: initialStatusOf(metadata, notes),
   }
-  return { ...target, ...Object.fromEntries(Object.entries(times).filter(([, value]) => value !== undefined)) }
+  return { ...target, ...Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined)) }
 }
 
 /** Whether the metadata declares a check, even one that cannot be run. */
-export function declaresCheck(metadata: Metadata): boolean {
+export function declaresCheck(metadata: ServiceMetadata): boolean {
   const labels = [...Object.values(KIND_LABELS).flatMap(({ names }) => names), 'check_ttl']
   return labels.some((label) => {
     const value = metadata[label]?.trim() ?? ''
@@ -87,7 +87,7 @@ export function declaresCheck(metadata: Metadata): boolean {
 }
 
 /** The status before the first health result. Undefined if the metadata does not set it. */
-export function initialStatusOf(metadata: Metadata, notes: string[]): 'passing' | 'critical' | undefined {
+export function initialStatusOf(metadata: ServiceMetadata, notes: string[]): 'passing' | 'critical' | undefined {
   const status = metadata['check_initial_status']?.trim().toLowerCase() ?? ''
   if (status === 'passing' || status === 'warning') return 'passing'
   if (status !== '' && status !== 'critical')
@@ -96,35 +96,36 @@ export function initialStatusOf(metadata: Metadata, notes: string[]): 'passing' 
 }
 
 /** The default check for a service. There is none if it would probe a UDP port over TCP or HTTP. */
-export function defaultCheckOf({ checkDefault, deregisterAfter }: CheckRules, proto: string): CheckOptions | undefined {
-  if (checkDefault === undefined || (proto === 'udp' && usesInstanceAddress(checkDefault))) return undefined
-  return deregisterAfter === undefined ? checkDefault : { ...checkDefault, deregisterAfter }
+export function defaultCheckOf({ defaultCheck, deregisterAfter }: CheckRules, proto: string): CheckOptions | undefined {
+  if (defaultCheck === undefined || (proto === 'udp' && usesInstanceAddress(defaultCheck))) return undefined
+  return deregisterAfter === undefined ? defaultCheck : { ...defaultCheck, deregisterAfter }
 }
 
 function targetOf(
-  metadata: Metadata,
+  metadata: ServiceMetadata,
   address: HostPort,
   { allowsCommands }: CheckRules,
   notes: string[],
 ): CheckOptions | undefined {
   // An empty value cancels a setting of the image.
-  const given = (label: string): string | undefined => metadata[label]?.trim() || undefined
+  const settingOf = (label: string): string | undefined => metadata[label]?.trim() || undefined
   for (const { names, parse } of Object.values(KIND_LABELS)) {
     for (const label of names) {
-      const value = given(label)
-      const options = value === undefined ? undefined : parse(value, { label, given, address, allowsCommands, notes })
+      const value = settingOf(label)
+      const options =
+        value === undefined ? undefined : parse(value, { label, settingOf, address, allowsCommands, notes })
       if (options !== undefined) return options
     }
   }
-  if (given('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
+  if (settingOf('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
   return undefined
 }
 
 function parseHttpLabel(path: string, context: LabelContext): CheckOptions | undefined {
-  const { label, given, address, allowsCommands, notes } = context
+  const { label, settingOf, address, allowsCommands, notes } = context
   const http = urlOf(label === 'check_https' ? 'https' : 'http', formatAddress(address), path)
   if (/^https?:\/\//.test(http) && URL.canParse(http)) {
-    return { http, ...httpOptionsOf(given, { http, own: address, allowsCommands }, notes) }
+    return { http, ...httpOptionsOf(settingOf, { http, address, allowsCommands }, notes) }
   }
   // The value may contain credentials, so it is not quoted.
   notes.push(`ignored: SERVICE_${label.toUpperCase()} is neither a path nor a URL`)
@@ -151,12 +152,12 @@ function parseCommandLabel(
 
 /** Reads the HTTP options. An invalid option is dropped, but the check stays, and fails if it needed that option. */
 function httpOptionsOf(
-  given: (key: string) => string | undefined,
+  settingOf: (key: string) => string | undefined,
   {
     http,
-    own: address,
+    address,
     allowsCommands,
-  }: { readonly http: string; readonly own: HostPort; readonly allowsCommands: boolean },
+  }: { readonly http: string; readonly address: HostPort; readonly allowsCommands: boolean },
   notes: string[],
 ): HttpCheckOptions {
   const method = (text: string): HttpCheckOptions => {
@@ -179,12 +180,12 @@ function httpOptionsOf(
   }
   let options: HttpCheckOptions = {}
   for (const [key, read] of Object.entries(readers)) {
-    const text = given(key)
+    const text = settingOf(key)
     if (text === undefined) continue
     try {
-      const more = { ...options, ...read(text) }
-      resolveHttpTarget(http, more, address)
-      options = more
+      const extended = { ...options, ...read(text) }
+      resolveHttpTarget(http, extended, address)
+      options = extended
     } catch (error) {
       if (!(error instanceof RegisterError)) throw error
       notes.push(`ignored: SERVICE_${key.toUpperCase()}: ${error.message}`)
@@ -198,21 +199,21 @@ function badSettingsError(why: string): RegisterError {
 }
 
 function readClampedSeconds(
-  metadata: Metadata,
+  metadata: ServiceMetadata,
   key: string,
   [min, max]: readonly [number, number],
   notes: string[],
 ): number | undefined {
   if ((metadata[key] ?? '') === '') return undefined
-  const given = parseSeconds(metadata[key] ?? '')
-  if (given === undefined) notes.push(invalidValueNote(key, metadata, 'a duration such as 15s'))
-  if (given === undefined || (given >= min && given <= max)) return given
-  const clamped = Math.min(max, Math.max(min, given))
-  notes.push(`SERVICE_${key.toUpperCase()} is ${given} s: using ${clamped} s`)
+  const settingOf = parseSeconds(metadata[key] ?? '')
+  if (settingOf === undefined) notes.push(invalidValueNote(key, metadata, 'a duration such as 15s'))
+  if (settingOf === undefined || (settingOf >= min && settingOf <= max)) return settingOf
+  const clamped = Math.min(max, Math.max(min, settingOf))
+  notes.push(`SERVICE_${key.toUpperCase()} is ${settingOf} s: using ${clamped} s`)
   return clamped
 }
 
-function readCount(metadata: Metadata, key: string, notes: string[]): number | undefined {
+function readCount(metadata: ServiceMetadata, key: string, notes: string[]): number | undefined {
   const text = metadata[key]?.trim() ?? ''
   if (text === '') return undefined
   const count = /^\d+$/.test(text) ? Number(text) : 0
@@ -221,7 +222,7 @@ function readCount(metadata: Metadata, key: string, notes: string[]): number | u
   return undefined
 }
 
-function invalidValueNote(key: string, metadata: Metadata, expected: string): string {
+function invalidValueNote(key: string, metadata: ServiceMetadata, expected: string): string {
   const quoted = JSON.stringify((metadata[key] ?? '').slice(0, QUOTED_CHARS_MAX))
   return `ignored: SERVICE_${key.toUpperCase()} is ${quoted}: expected ${expected}`
 }

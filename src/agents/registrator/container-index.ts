@@ -25,7 +25,7 @@ export interface ChosenService {
 
 export class ContainerIndex {
   readonly #containers = new Map<string, IndexedContainer>()
-  /** Maps each instance key to the ids of the containers that offer that instance. */
+  /** Maps each instance key (`name/id`) to the ids of the containers that offer that instance. */
   readonly #byKey = new Map<string, Set<string>>()
 
   /** The ids of all known containers. */

@@ -1,33 +1,34 @@
 /**
  * Keeps an agent's services in sync with the containers of this machine.
  *
- * It subscribes to events before it lists the containers, so that it misses no change, and reconnects when the stream breaks. While the
- * engine is unreachable all services stay registered, because containers keep running without it.
+ * It subscribes to the events of the container engine (Docker or Podman) before it lists the containers, so that it misses no change, and
+ * reconnects when the stream breaks. While the engine is unreachable all services stay registered, because containers keep running without
+ * it.
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import { type PublicReason, publicReason } from '../../platform/public-reason.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
-import { SILENT } from '../log.ts'
+import { SILENT_LOG } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
 import type { CheckResult } from '../register/checks/result.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning, isStopSignal } from './container.ts'
 import { type ChosenService, ContainerIndex, type IndexedContainer } from './container-index.ts'
-import type { Engine } from './engine.ts'
+import type { ContainerEngine } from './engine.ts'
 import { InvalidResponseError } from './engine-json.ts'
 import { type InspectedContainer, type InspectRules, inspectContainer } from './inspect.ts'
 
 export interface ContainerWatcherOptions extends InspectRules {
-  readonly engine: Engine
+  readonly engine: ContainerEngine
   readonly agent: Agent
   /** With `on-success`, a container that failed stays registered as critical until it is removed or starts again. */
   readonly deregister: 'always' | 'on-success'
   /** The interval between full listings, which make up for missed events. Infinity disables them. */
   readonly relistMs: number
   /** The timeout for inspecting one container. Default: 10 s. */
-  readonly inspectMs?: number
+  readonly inspectTimeoutMs?: number
   /** The delay before a failed inspection is retried. Default: 30 s. */
   readonly retryMs?: number
   /** Called after each listing that covered all containers. Calls never overlap. It must not reject. */
@@ -45,11 +46,11 @@ const SIGNAL_MAX = 64
 export class ContainerWatcher {
   readonly #options: ContainerWatcherOptions
   readonly #shutdown = new AbortController()
-  readonly #alarm = new Sleeper()
+  readonly #sleeper = new Sleeper()
   /** Inspections run one at a time, or an old response could be applied after a newer one. */
   readonly #inspectLock = new Semaphore(1)
   readonly #index = new ContainerIndex()
-  readonly #failed = new Set<string>()
+  readonly #exitedWithFailure = new Set<string>()
   /** Containers that were sent their stop signal. `StartedAt` identifies the run that the signal was for. */
   readonly #stopping = new Map<string, { readonly StartedAt: string | undefined; readonly atMs: number }>()
   /** Containers whose last inspection timed out or returned an invalid response. */
@@ -58,7 +59,7 @@ export class ContainerWatcher {
   #isListIncomplete = false
   /** Whether an invalid event has arrived since the last listing began. */
   #hasSkippedEvent = false
-  readonly #listed = Promise.withResolvers<void>()
+  readonly #firstListing = Promise.withResolvers<void>()
   #running: Promise<void> | undefined
   #relistAtMs = 0
   #retryAtMs = Number.POSITIVE_INFINITY
@@ -71,19 +72,19 @@ export class ContainerWatcher {
   /** Starts watching. Resolves after the first full sync, however long the engine is unreachable. */
   start(): Promise<void> {
     this.#running ??= this.#run()
-    return this.#listed.promise
+    return this.#firstListing.promise
   }
 
   /** Schedules a full listing for now. */
   relist(): void {
     this.#relistAtMs = 0
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   /** Stops watching. Registered services stay registered. */
   async close(): Promise<void> {
     this.#shutdown.abort()
-    this.#alarm.wake()
+    this.#sleeper.wake()
     await this.#running
     await this.#onListedTask
   }
@@ -98,13 +99,13 @@ export class ContainerWatcher {
         const events = await this.#options.engine.events(connection.signal)
         await this.#relist()
         failures = 0
-        this.#listed.resolve()
+        this.#firstListing.resolve()
         const relisting = this.#relistPeriodically(connection.signal)
         try {
           await Promise.race([this.#handleEvents(events), relisting])
         } finally {
           connection.abort()
-          this.#alarm.wake()
+          this.#sleeper.wake()
           await relisting.catch(() => {})
         }
         if (!signal.aborted)
@@ -119,14 +120,14 @@ export class ContainerWatcher {
       }
       failures++
       const untilMs = performance.now() + backoffMs(failures, BACKOFF_MS_MAX)
-      // Nothing else uses this alarm now. `close` interrupts the wait, because deregistration has to happen within a second.
-      while (!signal.aborted && performance.now() < untilMs) await this.#alarm.sleepUntil(untilMs)
+      // Nothing else uses this sleeper now. `close` interrupts the wait, because deregistration has to happen within a second.
+      while (!signal.aborted && performance.now() < untilMs) await this.#sleeper.sleepUntil(untilMs)
     }
   }
 
   async #relistPeriodically(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#alarm.sleepUntil(Math.min(this.#relistAtMs, this.#retryAtMs, performance.now() + 60_000))
+      await this.#sleeper.sleepUntil(Math.min(this.#relistAtMs, this.#retryAtMs, performance.now() + 60_000))
       if (signal.aborted) return
       if (performance.now() >= this.#retryAtMs) await this.#retryUninspected()
       if (performance.now() >= this.#relistAtMs) await this.#relist()
@@ -154,7 +155,7 @@ export class ContainerWatcher {
     this.#hasSkippedEvent = true
     log.warn({ err: event }, 'skipped an unreadable event: looking at all containers soon')
     this.#relistAtMs = Math.min(this.#relistAtMs, performance.now() + retryMs)
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   async #relist(): Promise<void> {
@@ -182,7 +183,7 @@ export class ContainerWatcher {
     for (const id of new Set([...this.#index.ids, ...this.#uninspected, ...this.#stopping.keys()])) {
       const mayBeRunning = containers.get(id)
       if (mayBeRunning === undefined) await (itemError === undefined ? this.#forget(id) : this.#syncContainer(id))
-      else if (!mayBeRunning && !this.#failed.has(id)) await this.#syncContainer(id)
+      else if (!mayBeRunning && !this.#exitedWithFailure.has(id)) await this.#syncContainer(id)
     }
     for (const [id, mayBeRunning] of containers) if (mayBeRunning) await this.#syncContainer(id)
   }
@@ -195,17 +196,18 @@ export class ContainerWatcher {
   /** Inspects one container and updates its registrations. @param signal A signal that was just sent to the container. */
   async #syncContainer(id: string, signal?: string): Promise<void> {
     const inspected = await this.#inspect(id)
-    if (inspected === 'unseen') return
+    if (inspected === 'failed') return
     if (inspected === undefined) return this.#forget(id)
     const { container, services } = inspected
     if (!isRunning(container)) return this.#handleExit(id, container)
-    this.#failed.delete(id)
-    if (this.#isStopping(id, container, signal) || container.State.Paused === true) return this.#announce(id, undefined)
+    this.#exitedWithFailure.delete(id)
+    if (this.#isStopping(id, container, signal) || container.State.Paused === true)
+      return this.#updateRegistrations(id, undefined)
     const healthStatus = healthOf(container)
     const status = healthStatus === 'healthy' ? 'passing' : 'critical'
     const health = healthStatus === undefined ? undefined : ({ status, reason: healthReason(healthStatus) } as const)
     const startedAtMs = Date.parse(container.State.StartedAt ?? '')
-    this.#announce(id, { services, health, isStarting: healthStatus === 'starting', startedAtMs })
+    this.#updateRegistrations(id, { services, health, isStarting: healthStatus === 'starting', startedAtMs })
   }
 
   /** The engine reports a container as running until it has exited, so only the stop signal shows that it is stopping. */
@@ -220,13 +222,16 @@ export class ContainerWatcher {
     return false
   }
 
-  /** Inspects one container. Returns `unseen` after a timeout or an invalid response, and schedules a retry. */
-  async #inspect(id: string): Promise<InspectedContainer | undefined | 'unseen'> {
-    const { engine, rules, ttl, log, inspectMs = INSPECT_TIMEOUT_MS, retryMs = RETRY_MS } = this.#options
+  /** Inspects one container. Returns `failed` after a timeout or an invalid response, and schedules a retry. */
+  async #inspect(id: string): Promise<InspectedContainer | undefined | 'failed'> {
+    const { engine, rules, ttl, log, inspectTimeoutMs = INSPECT_TIMEOUT_MS, retryMs = RETRY_MS } = this.#options
     // Log ignored ports and settings only at the first inspection.
-    const inspectRules = { rules, ttl, log: this.#index.get(id) === undefined ? log : SILENT }
+    const inspectRules = { rules, ttl, log: this.#index.get(id) === undefined ? log : SILENT_LOG }
     const timeout = new AbortController()
-    const timer = setTimeout(() => timeout.abort(new Error(`no answer within ${inspectMs} ms`)), inspectMs)
+    const timer = setTimeout(
+      () => timeout.abort(new Error(`no answer within ${inspectTimeoutMs} ms`)),
+      inspectTimeoutMs,
+    )
     try {
       const inspected = await inspectContainer(
         engine,
@@ -246,8 +251,8 @@ export class ContainerWatcher {
         )
       this.#uninspected.add(id)
       this.#retryAtMs = Math.min(this.#retryAtMs, performance.now() + retryMs)
-      this.#alarm.wake()
-      return 'unseen'
+      this.#sleeper.wake()
+      return 'failed'
     } finally {
       clearTimeout(timer)
     }
@@ -256,22 +261,22 @@ export class ContainerWatcher {
   #handleExit(id: string, { State }: Container): void {
     const code = State.ExitCode ?? 0
     if (this.#options.deregister === 'always' || isIntentionalExit(code)) return this.#forget(id)
-    this.#failed.add(id)
+    this.#exitedWithFailure.add(id)
     const before = this.#index.get(id)
     if (before === undefined) return
     const services = before.services.map((service) => ({ ...service, check: undefined, checkedElsewhere: true }))
     const health = { status: 'critical', reason: publicReason`the container ended with status ${code}` } as const
-    this.#announce(id, { ...before, services, health, isStarting: false })
+    this.#updateRegistrations(id, { ...before, services, health, isStarting: false })
   }
 
   #forget(id: string): void {
     this.#stopping.delete(id)
-    this.#failed.delete(id)
+    this.#exitedWithFailure.delete(id)
     this.#uninspected.delete(id)
-    this.#announce(id, undefined)
+    this.#updateRegistrations(id, undefined)
   }
 
-  #announce(id: string, state: IndexedContainer | undefined): void {
+  #updateRegistrations(id: string, state: IndexedContainer | undefined): void {
     const { agent } = this.#options
     for (const key of this.#index.set(id, state)) {
       const chosen = this.#index.chosenFor(key)

@@ -14,15 +14,15 @@ const STRING = v.pipe(
   v.check((text) => text.isWellFormed(), 'expected valid Unicode'),
 )
 export const ID = v.pipe(STRING, v.nonEmpty('it is empty'))
-/** Go writes a missing map or list as `null`, but never a missing string. */
-export const TEXT = v.exactOptional(STRING)
+/** Not nullable: the engine is written in Go, which encodes a missing map or list as `null`, but never a missing string. */
+export const OPTIONAL_STRING = v.exactOptional(STRING)
 
 export function nullishObject<Entries extends v.ObjectEntries>(entries: Entries) {
   return v.nullish(v.pipe(RECORD, v.object(entries)))
 }
 
-const ADDRESSES = { IPAddress: TEXT, GlobalIPv6Address: TEXT }
-const PORT_BINDING = v.object({ HostIp: TEXT, HostPort: TEXT })
+const ADDRESSES = { IPAddress: OPTIONAL_STRING, GlobalIPv6Address: OPTIONAL_STRING }
+const PORT_BINDING = v.object({ HostIp: OPTIONAL_STRING, HostPort: OPTIONAL_STRING })
 
 export const CONTAINER_STATE = v.object({
   Id: ID,
@@ -33,27 +33,27 @@ export const CONTAINER_STATE = v.object({
     Paused: v.exactOptional(v.boolean()),
     ExitCode: v.exactOptional(v.number()),
     /** The time of the last start, in RFC 3339 format. */
-    StartedAt: TEXT,
+    StartedAt: OPTIONAL_STRING,
     /** Missing, or with the status `none` or empty, when the image has no HEALTHCHECK. */
-    Health: nullishObject({ Status: TEXT }),
+    Health: nullishObject({ Status: OPTIONAL_STRING }),
     /** Podman's name for `Health`. */
-    Healthcheck: nullishObject({ Status: TEXT }),
+    Healthcheck: nullishObject({ Status: OPTIONAL_STRING }),
   }),
 })
 
 export const CONTAINER = v.object({
   ...CONTAINER_STATE.entries,
   /** With a leading slash. */
-  Name: TEXT,
+  Name: OPTIONAL_STRING,
   Config: nullishObject({
-    Image: TEXT,
+    Image: OPTIONAL_STRING,
     /** A name or a number. Missing: SIGTERM. */
     StopSignal: v.optional(v.unknown()),
     Env: v.nullish(v.array(STRING)),
     Labels: v.nullish(recordOf(STRING, STRING)),
     ExposedPorts: v.nullish(recordOf(STRING, v.unknown())),
   }),
-  HostConfig: nullishObject({ NetworkMode: TEXT }),
+  HostConfig: nullishObject({ NetworkMode: OPTIONAL_STRING }),
   NetworkSettings: nullishObject({
     ...ADDRESSES,
     /** `80/tcp` → where it is published. */

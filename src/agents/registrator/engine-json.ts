@@ -11,7 +11,7 @@ import {
   ID,
   isRunning,
   nullishObject,
-  TEXT,
+  OPTIONAL_STRING,
 } from './container.ts'
 
 /** The engine, or a proxy in front of it, sent an invalid response. */
@@ -29,12 +29,15 @@ export interface ContainerList {
 
 /** Engines before API 1.22 have `id` and `status` alone, and report on containers only. */
 const EVENT = v.object({
-  id: TEXT,
-  status: TEXT,
-  Type: TEXT,
+  id: OPTIONAL_STRING,
+  status: OPTIONAL_STRING,
+  Type: OPTIONAL_STRING,
   /** `start`, `die`, `health_status: healthy`, … */
-  Action: TEXT,
-  Actor: nullishObject({ ID: TEXT, Attributes: nullishObject({ container: TEXT, signal: v.optional(v.unknown()) }) }),
+  Action: OPTIONAL_STRING,
+  Actor: nullishObject({
+    ID: OPTIONAL_STRING,
+    Attributes: nullishObject({ container: OPTIONAL_STRING, signal: v.optional(v.unknown()) }),
+  }),
 })
 
 const ITEM = v.object({ Id: ID, State: v.optional(v.unknown()) })

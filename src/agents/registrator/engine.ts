@@ -45,7 +45,7 @@ const EVENT_FILTERS = {
   ],
 }
 
-export class Engine {
+export class ContainerEngine {
   readonly #target: string
   readonly #connection: EngineTarget
 

@@ -1,8 +1,8 @@
 /**
- * A lock that allows only one registrator per host name. Two would remove each other's entries as stale.
+ * A lock that allows only one registrator per host name. Two would remove each other's service entries as stale.
  *
- * The lock is the key `<prefix>/_agents/<host name>`. After a `kill -9`, a successor has to wait for it to expire. Its TTL is a third of
- * the entries' TTL, so even an entry that was due for a heartbeat has a third of its TTL left when the lock becomes free.
+ * The lock is the key `<prefix>/_agents/<host name>`. After a `kill -9`, the next registrator has to wait for it to expire. Its TTL is a
+ * third of the entries' TTL, so even an entry that was due for a heartbeat has a third of its TTL left when the lock becomes free.
  */
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
@@ -35,7 +35,7 @@ export class HostLock {
   readonly #options: HostLockOptions
   readonly #path: string
   readonly #value: string
-  readonly #alarm = new Sleeper()
+  readonly #sleeper = new Sleeper()
   readonly #shutdown = new AbortController()
   /** The TTL of the lock, in whole seconds. */
   readonly #ttl: number
@@ -60,7 +60,7 @@ export class HostLock {
    * Acquires the lock. Waits while the store is unreachable, and for the lock of a killed registrator to expire.
    * @throws RegisterError `MUSTER_REGISTER_DUPLICATE_AGENT` if another registrator keeps renewing it; the signal's reason.
    */
-  async claim(signal: AbortSignal): Promise<void> {
+  async acquire(signal: AbortSignal): Promise<void> {
     const { store, hostName, log } = this.#options
     let deadlineMs: number | undefined
     for (let failures = 0; ; ) {
@@ -70,7 +70,7 @@ export class HostLock {
         failures = 0
         if (deadlineMs === undefined) {
           const held = (await store.read(this.#path, signal))?.value ?? ''
-          deadlineMs = performance.now() + ttlIn(held, this.#ttl) * 1000 + MARGIN_MS
+          deadlineMs = performance.now() + ttlOfLockValue(held, this.#ttl) * 1000 + MARGIN_MS
           log.info(
             { held },
             `another registrator uses the name "${hostName}": waiting to see whether it is still running`,
@@ -97,11 +97,11 @@ export class HostLock {
   /** Releases the lock. Resolves quickly even if the store is unreachable. */
   async close(): Promise<void> {
     this.#shutdown.abort()
-    this.#alarm.wake()
+    this.#sleeper.wake()
     await this.#running
     if (this.#running === undefined) return
     await this.#options.store
-      .removeIf(this.#path, this.#value, AbortSignal.timeout(CLOSE_MS_MAX))
+      .removeIfValue(this.#path, this.#value, AbortSignal.timeout(CLOSE_MS_MAX))
       .catch((error: unknown) => this.#options.log.debug({ err: error }, 'the name is left to its TTL'))
   }
 
@@ -112,7 +112,7 @@ export class HostLock {
     let failures = 0
     while (!signal.aborted) {
       const pauseMs = failures === 0 ? refreshMs : backoffMs(failures, refreshMs / 2)
-      await this.#alarm.sleepUntil(performance.now() + pauseMs)
+      await this.#sleeper.sleepUntil(performance.now() + pauseMs)
       if (signal.aborted) return
       try {
         const wasHeld = this.#isHeld
@@ -135,12 +135,12 @@ export class HostLock {
     if (!this.#isHeld && !(await this.isOurs(signal))) return store.claim(this.#path, this.#value, this.#ttl, signal)
     const found = await store.refresh(this.#path, this.#ttl, signal)
     if (found === undefined) return store.claim(this.#path, this.#value, this.#ttl, signal)
-    if (found.isEmptied) await store.write(this.#path, this.#value, this.#ttl, signal)
-    return found.isEmptied || found.value === this.#value
+    if (found.wasValueErased) await store.write(this.#path, this.#value, this.#ttl, signal)
+    return found.wasValueErased || found.value === this.#value
   }
 }
 
-function ttlIn(held: string, fallback: number): number {
+function ttlOfLockValue(held: string, fallback: number): number {
   try {
     const { ttl } = JSON.parse(held) as { readonly ttl?: unknown }
     return typeof ttl === 'number' && ttl > 0 && ttl < 3600 ? ttl : fallback

@@ -7,7 +7,7 @@ import { RegisterError } from '../../catalog/errors.ts'
 import type { AgentLog } from '../log.ts'
 import { resolveService, type Service } from '../register/service.ts'
 import { type Container, isRunning } from './container.ts'
-import type { Engine } from './engine.ts'
+import type { ContainerEngine } from './engine.ts'
 import { type ContainerRules, servicesOf } from './metadata.ts'
 
 export interface InspectedContainer {
@@ -26,7 +26,7 @@ export interface InspectRules {
 
 /** Returns undefined if the container does not exist. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
 export async function inspectContainer(
-  engine: Engine,
+  engine: ContainerEngine,
   id: string,
   { rules, ttl, log }: InspectRules,
   signal: AbortSignal,
@@ -34,9 +34,9 @@ export async function inspectContainer(
   const container = await engine.inspect(id, signal)
   if (container === undefined) return undefined
   if (!isRunning(container)) return { container, services: [] }
-  const mode = /^container:(.+)$/.exec(container.HostConfig?.NetworkMode ?? '')?.[1]
-  const linked = mode === undefined ? undefined : await engine.inspect(mode, signal)
-  const { services, notes } = servicesOf(container, rules, linked)
+  const networkOwnerId = /^container:(.+)$/.exec(container.HostConfig?.NetworkMode ?? '')?.[1]
+  const networkOwner = networkOwnerId === undefined ? undefined : await engine.inspect(networkOwnerId, signal)
+  const { services, notes } = servicesOf(container, rules, networkOwner)
   for (const note of notes) log.info({ container: container.Name }, note)
   const resolved = services.flatMap((options) => {
     try {

@@ -8,7 +8,7 @@
  * the operator lists are read from it.
  */
 import type { ServiceOptions } from '../register/service.ts'
-import { type AddressRules, addressAt, type Port, portsOf } from './addresses.ts'
+import { type AddressRules, addressAt, type ContainerPort, portsOf } from './addresses.ts'
 import { type CheckRules, checkOf, declaresCheck, defaultCheckOf, initialStatusOf } from './check-labels.ts'
 import { type Container, healthOf } from './container.ts'
 
@@ -36,11 +36,11 @@ export interface ContainerServices {
   readonly notes: readonly string[]
 }
 
-/** @param linked The container whose network this one shares (`--net=container:…`), if any. */
+/** @param networkOwner The container whose network this one shares (`--net=container:…`), if any. */
 export function servicesOf(
   container: Container,
   rules: ContainerRules,
-  linked: Container | undefined,
+  networkOwner: Container | undefined,
 ): ContainerServices {
   const notes: string[] = []
   const ports = portsOf(container).filter(({ hostPort, exposed, isDirect }) => {
@@ -50,7 +50,7 @@ export function servicesOf(
   })
   const services: ServiceOptions[] = []
   for (const port of ports) {
-    const service = serviceAt(container, port, rules, { hasSeveralPorts: ports.length > 1, linked, notes })
+    const service = serviceAt(container, port, rules, { hasSeveralPorts: ports.length > 1, networkOwner, notes })
     if (service === undefined) continue
     if (services.some(({ name, id }) => name === service.name && id === service.id)) {
       notes.push(`not registered: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
@@ -61,26 +61,26 @@ export function servicesOf(
 
 interface PortContext {
   readonly hasSeveralPorts: boolean
-  readonly linked: Container | undefined
+  readonly networkOwner: Container | undefined
   readonly notes: string[]
 }
 
 function serviceAt(
   container: Container,
-  port: Port,
+  port: ContainerPort,
   rules: ContainerRules,
-  { hasSeveralPorts, linked, notes }: PortContext,
+  { hasSeveralPorts, networkOwner, notes }: PortContext,
 ): ServiceOptions | undefined {
   const { exposed, proto } = port
-  const { all, forPort, withheld } = metadataOf(container, exposed, rules)
-  const metadata = { ...all, ...forPort }
-  const { name: given = '', id = '', tags = '', ignore = '' } = metadata
+  const { forAllPorts, forPort, withheld } = metadataOf(container, exposed, rules)
+  const metadata = { ...forAllPorts, ...forPort }
+  const { name: givenName = '', id = '', tags = '', ignore = '' } = metadata
   if (ignore !== '') return undefined
-  if (given === '' && rules.explicit) {
+  if (givenName === '' && rules.explicit) {
     notes.push(`not registered: port ${exposed} has no SERVICE_NAME`)
     return undefined
   }
-  const address = addressAt(container, port, rules, linked)
+  const address = addressAt(container, port, rules, networkOwner)
   if (address === undefined) {
     notes.push(`not registered: port ${exposed} has no address`)
     return undefined
@@ -98,7 +98,7 @@ function serviceAt(
   // A service that declares an unusable check keeps its initial status.
   const checkedElsewhere = check === undefined && (hasHealthcheck || declaresCheck(metadata))
   return {
-    name: `${given || imageName(image)}${suffix}`,
+    name: `${givenName || imageName(image)}${suffix}`,
     id: id === '' ? `${rules.hostName}:${containerName}:${exposed}${proto === 'udp' ? ':udp' : ''}` : id,
     ...{ ...address, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
     tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],
@@ -111,32 +111,33 @@ function serviceAt(
 }
 
 interface ContainerMetadata {
-  readonly all: Record<string, string>
+  readonly forAllPorts: Record<string, string>
   readonly forPort: Record<string, string>
   /** Names of the variables that were left out. */
   readonly withheld: string[]
 }
 
 function metadataOf({ Config }: Container, exposed: number, { envAttrs = [] }: ContainerRules): ContainerMetadata {
-  const metadata: ContainerMetadata = { all: {}, forPort: {}, withheld: [] }
-  const isNamed = (name: string): boolean =>
-    envAttrs === 'all' || envAttrs.some((one) => one === name || one === PREFIX + keyOf(name).key.toUpperCase())
-  const take = (name: string, value: string): void => {
-    const { port, key } = keyOf(name)
-    if (port === undefined) metadata.all[key] = value
+  const metadata: ContainerMetadata = { forAllPorts: {}, forPort: {}, withheld: [] }
+  const isListedAsAttr = (name: string): boolean =>
+    envAttrs === 'all' ||
+    envAttrs.some((one) => one === name || one === PREFIX + parseVariableName(name).key.toUpperCase())
+  const addEntry = (name: string, value: string): void => {
+    const { port, key } = parseVariableName(name)
+    if (port === undefined) metadata.forAllPorts[key] = value
     else if (port === String(exposed)) metadata.forPort[key] = value
   }
   for (const [name, value] of (Config?.Env ?? []).flatMap(splitPair)) {
     if (!name.startsWith(PREFIX)) continue
-    if (SETTING.test(keyOf(name).key) || isNamed(name)) take(name, value)
+    if (SETTING.test(parseVariableName(name).key) || isListedAsAttr(name)) addEntry(name, value)
     else metadata.withheld.push(name)
   }
-  for (const [name, value] of Object.entries(Config?.Labels ?? {})) if (name.startsWith(PREFIX)) take(name, value)
+  for (const [name, value] of Object.entries(Config?.Labels ?? {})) if (name.startsWith(PREFIX)) addEntry(name, value)
   return metadata
 }
 
 /** `SERVICE_80_NAME` → port `80`, key `name`. */
-function keyOf(name: string): { readonly port: string | undefined; readonly key: string } {
+function parseVariableName(name: string): { readonly port: string | undefined; readonly key: string } {
   const whole = name.slice(PREFIX.length).toLowerCase()
   const [, port, key = whole] = /^(\d+)_(.+)$/s.exec(whole) ?? []
   return { port, key }

@@ -16,7 +16,7 @@ import type { KeyStore } from '../register/ports.ts'
 /** The most entries read from one listing. Any others are left to their TTL. */
 const ENTRIES_MAX = 200_000
 
-export interface StaleOptions {
+export interface StaleCleanupOptions {
   readonly store: KeyStore
   /** The normalized path of the services directory. */
   readonly prefix: string
@@ -31,12 +31,13 @@ interface StoredInstance {
 }
 
 /** Removes the stale entries and returns their number. @throws ClientError; the signal's reason. */
-export async function removeStale(options: StaleOptions, signal: AbortSignal): Promise<number> {
+export async function removeStale(options: StaleCleanupOptions, signal: AbortSignal): Promise<number> {
   const { store, prefix, hostName, agent, log } = options
   const root = prefix === '/' ? '' : prefix
   /** Entries by service directory and instance id. */
   const services = new Map<string, Map<string, StoredInstance>>()
-  // Read addresses before records. A sidecar that registers meanwhile writes its record first, so we never see its address without it.
+  // Read addresses before records. A `muster register` agent that registers meanwhile writes its record first, so we never see its address
+  // without it.
   for (const [path, value] of await store.list(prefix, ENTRIES_MAX, signal)) {
     const at = path.lastIndexOf('/')
     const [directory, id] = [path.slice(0, at), path.slice(at + 1)]
@@ -56,8 +57,8 @@ export async function removeStale(options: StaleOptions, signal: AbortSignal): P
     for (const [id, entry] of entries) {
       const path = `${directory}/${id}`
       if (agent.has(`${service}/${id}`) || !isFromOurRegistrator(service, id, entry, hostName)) continue
-      if (entry.value !== undefined) await store.removeIf(path, entry.value, signal)
-      if (entry.meta !== undefined) await store.removeIf(`${directory}/${META_NAME}/${id}`, entry.meta, signal)
+      if (entry.value !== undefined) await store.removeIfValue(path, entry.value, signal)
+      if (entry.meta !== undefined) await store.removeIfValue(`${directory}/${META_NAME}/${id}`, entry.meta, signal)
       log.info({ service, id }, 'removed a stale entry')
       removed++
     }

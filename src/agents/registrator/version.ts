@@ -1,5 +1,5 @@
 /**
- * Negotiates the version of the engine's API.
+ * Negotiates the API version of the container engine (Docker or Podman).
  *
  * An engine treats a path without a version as its newest API, but a proxy in front of it may allow only paths with a version.
  */

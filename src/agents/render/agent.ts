@@ -13,14 +13,14 @@ import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
 import { PathFollower } from './follower.ts'
-import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type Stager } from './key-source.ts'
+import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from './key-source.ts'
 import { LastGoodKeys } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
 import { type JobSettings, TemplateJob } from './template-job.ts'
 
 /** The longest delay that a timer supports. */
-const FOREVER_MS = 2 ** 31 - 1
+const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface RenderAgentOptions {
   readonly source: FeedSource
@@ -29,8 +29,8 @@ export interface RenderAgentOptions {
   readonly settings: JobSettings
   readonly log: Log
   readonly cache?: StateCache | undefined
-  readonly stager?: Stager | undefined
-  /** Followed and staged together with the keys of the templates. */
+  readonly rolloutGate?: RolloutGate | undefined
+  /** Further paths that are followed, and passed to the `rolloutGate`, together with the keys of the templates. */
   readonly extraPaths?: readonly string[]
 }
 
@@ -45,7 +45,7 @@ export class RenderAgent implements KeyConsumer {
   /** `poll` or `follow` has been called. */
   #hasStarted = false
   /** Serializes the reloads of the directory. */
-  #rereading: Promise<void> = Promise.resolve()
+  #reloading: Promise<void> = Promise.resolve()
   /** The directory was reloaded, and its templates have not been rendered yet. */
   #hasNewDirectory = false
   #wake: () => void = () => undefined
@@ -88,10 +88,10 @@ export class RenderAgent implements KeyConsumer {
 
   async refresh(): Promise<void> {
     // Repeat if the directory was reloaded meanwhile, since a reload stops the jobs.
-    for (let rereading: Promise<void> | undefined; rereading !== this.#rereading; ) {
-      rereading = this.#rereading
-      await rereading
-      for (const group of this.#groups) for (const job of group.jobs) group.change(job)
+    for (let reloading: Promise<void> | undefined; reloading !== this.#reloading; ) {
+      reloading = this.#reloading
+      await reloading
+      for (const group of this.#groups) for (const job of group.jobs) group.markChanged(job)
       await Promise.all(this.#groups.map((group) => group.flush()))
     }
   }
@@ -99,7 +99,7 @@ export class RenderAgent implements KeyConsumer {
   /** Restores the files with which the command last ran. See `GoodFiles`. */
   async restore(): Promise<void> {
     this.lastGood.discardPending()
-    await this.#rereading
+    await this.#reloading
     await Promise.all(this.#groups.map((group) => group.restore()))
     // The command may have exited before the attempt that restarted it had finished.
     this.lastGood.discardPending()
@@ -107,7 +107,7 @@ export class RenderAgent implements KeyConsumer {
 
   /** The store index up to which a template's keys have been read. Undefined if some have not been read yet. */
   seenIndex({ keys }: TemplateResource): number | undefined {
-    const indexes = keys.map((key) => this.#follower.peek(key)?.index)
+    const indexes = keys.map((key) => this.#follower.feedOf(key)?.index)
     return indexes.includes(undefined) ? undefined : Math.max(0, ...indexes.map((index) => index ?? 0))
   }
 
@@ -115,8 +115,8 @@ export class RenderAgent implements KeyConsumer {
    * Renders everything once. Returns true if there are templates, and all files are up to date. @throws RenderError if the directory cannot
    * be read.
    */
-  async once(signal: AbortSignal): Promise<boolean> {
-    this.#fetchAll(this.#acceptDirectory(this.#options.load()))
+  async renderOnce(signal: AbortSignal): Promise<boolean> {
+    this.#createFetchingJobs(this.#acceptDirectory(this.#options.load()))
     return (await this.#renderAll(signal)) && this.#broken.length === 0 && this.#jobs.length > 0
   }
 
@@ -126,13 +126,14 @@ export class RenderAgent implements KeyConsumer {
    */
   async poll(intervalMs: number, signal: AbortSignal): Promise<void> {
     this.#hasStarted = true
-    this.#fetchAll(this.#acceptDirectory(this.#options.load()))
+    this.#createFetchingJobs(this.#acceptDirectory(this.#options.load()))
     const backoff = new Backoff()
     while (!signal.aborted) {
-      const good = (await this.#renderAll(signal)) && !this.lastGood.isInUse
-      if (good) backoff.reset()
-      await this.#rereading
-      if (!this.#hasNewDirectory) await this.#sleep(good ? intervalMs : Math.min(intervalMs, backoff.next()), signal)
+      const succeeded = (await this.#renderAll(signal)) && !this.lastGood.isInUse
+      if (succeeded) backoff.reset()
+      await this.#reloading
+      if (!this.#hasNewDirectory)
+        await this.#sleep(succeeded ? intervalMs : Math.min(intervalMs, backoff.nextDelayMs()), signal)
       this.#hasNewDirectory = false
     }
     await this.#stop()
@@ -141,12 +142,12 @@ export class RenderAgent implements KeyConsumer {
   /** Follows the store until the signal aborts. @throws RenderError if the directory cannot be read at the start. */
   async follow(signal: AbortSignal): Promise<void> {
     this.#hasStarted = true
-    await this.#followAll(this.#acceptDirectory(this.#options.load()))
+    await this.#createFollowingJobs(this.#acceptDirectory(this.#options.load()))
     // If no key is followed, nothing else keeps the process alive.
-    const alive = setInterval(() => undefined, FOREVER_MS)
+    const keepAliveTimer = setInterval(() => undefined, TIMER_MS_MAX)
     if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
-    clearInterval(alive)
-    await this.#rereading
+    clearInterval(keepAliveTimer)
+    await this.#reloading
     await this.#stop()
     await this.#follower.close()
   }
@@ -155,8 +156,8 @@ export class RenderAgent implements KeyConsumer {
    * Reloads the directory. If that fails, the error is logged and the current jobs continue. @param signal The signal that was passed to
    * `poll` or `follow`.
    */
-  reread(mode: 'every' | 'follow', signal: AbortSignal): Promise<void> {
-    this.#rereading = this.#rereading.then(async () => {
+  reloadDirectory(mode: 'every' | 'follow', signal: AbortSignal): Promise<void> {
+    this.#reloading = this.#reloading.then(async () => {
       // Before the start there is nothing to reload, and two jobs would run concurrently for one file.
       if (signal.aborted || !this.#hasStarted) return
       let directory: ResourceDirectory
@@ -173,13 +174,13 @@ export class RenderAgent implements KeyConsumer {
       // Running jobs may take a while to stop, and their successors need their final state.
       await this.#stop()
       if (signal.aborted) return
-      if (mode === 'follow') await this.#followAll(resources)
-      else this.#fetchAll(resources)
+      if (mode === 'follow') await this.#createFollowingJobs(resources)
+      else this.#createFetchingJobs(resources)
       this.#hasNewDirectory = true
       this.#wake()
       this.#options.log.info({ templates: resources.length }, 'the directory was read again')
     })
-    return this.#rereading
+    return this.#reloading
   }
 
   /**
@@ -212,28 +213,28 @@ export class RenderAgent implements KeyConsumer {
     await pause(ms, signal, wakeUp.signal)
   }
 
-  async #followAll(resources: readonly TemplateResource[]): Promise<void> {
+  async #createFollowingJobs(resources: readonly TemplateResource[]): Promise<void> {
     const paths = [...resources.flatMap(({ keys }) => keys), ...(this.#options.extraPaths ?? [])]
     await this.#follower.follow(new Set(paths))
     this.#createJobs(
       resources,
-      this.#options.stager?.stage(this.#follower, paths, this) ?? new FollowedKeys(this.#follower),
+      this.#options.rolloutGate?.attach(this.#follower, paths, this) ?? new FollowedKeys(this.#follower),
     )
     for (const group of this.#groups) {
       for (const job of group.jobs) {
-        const feeds = job.resource.keys.flatMap((key) => this.#follower.peek(key) ?? [])
-        this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.change(job))))
+        const feeds = job.resource.keys.flatMap((key) => this.#follower.feedOf(key) ?? [])
+        this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.markChanged(job))))
         this.#unlisten.push(
-          this.lastGood.afterGracePeriod(job.resource.dest, job.resource.keys, () => group.change(job)),
+          this.lastGood.afterGracePeriod(job.resource.dest, job.resource.keys, () => group.markChanged(job)),
         )
-        group.change(job)
+        group.markChanged(job)
       }
     }
     if (resources.length === 0) this.#checkReady()
   }
 
   /** Creates jobs that fetch their keys at each attempt. */
-  #fetchAll(resources: readonly TemplateResource[]): void {
+  #createFetchingJobs(resources: readonly TemplateResource[]): void {
     this.#createJobs(resources, new FetchedKeys(this.#options.source))
   }
 
@@ -246,21 +247,24 @@ export class RenderAgent implements KeyConsumer {
     const readers = ({ resource }: TemplateJob): readonly string[] => readersOf(resource, settings)
     const after = (): void => this.#checkReady()
     // Files without a reload of their own go first, because the reload of another file may read them.
-    const isPlain = (job: TemplateJob): boolean => readers(job).length === 0 && job.resource.checkCommand === undefined
-    const plain = this.#jobs
-      .filter(isPlain)
+    const isStandalone = (job: TemplateJob): boolean =>
+      readers(job).length === 0 && job.resource.checkCommand === undefined
+    const standaloneGroups = this.#jobs
+      .filter(isStandalone)
       .map((job) => new FileGroup([job], keys, settings, { after }, this.lastGood))
-    const others = groupByReaders(
-      this.#jobs.filter((job) => !isPlain(job)),
+    const reloadGroups = groupByReaders(
+      this.#jobs.filter((job) => !isStandalone(job)),
       readers,
     ).map((jobs) => {
       const before = async (): Promise<void> => {
-        await Promise.all(plain.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.flush()))
+        await Promise.all(
+          standaloneGroups.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.flush()),
+        )
       }
       const group = new FileGroup(jobs, keys, settings, { before, after }, this.lastGood)
       return group
     })
-    this.#groups = [...plain, ...others]
+    this.#groups = [...standaloneGroups, ...reloadGroups]
   }
 
   /** Renders one group after the other, until all are done or the signal aborts. */
@@ -268,11 +272,11 @@ export class RenderAgent implements KeyConsumer {
     const stop = (): void => void this.#stop()
     if (signal.aborted) stop()
     signal.addEventListener('abort', stop, { once: true })
-    let good = true
-    for (const group of this.#groups) good = (await group.attemptAll()) && good
+    let succeeded = true
+    for (const group of this.#groups) succeeded = (await group.attemptAll()) && succeeded
     signal.removeEventListener('abort', stop)
     if (this.#jobs.length === 0) this.#checkReady()
-    return good
+    return succeeded
   }
 
   #checkReady(): void {

@@ -10,7 +10,7 @@ export class Backoff {
   #failures = 0
 
   /** Records a failure, and returns the milliseconds to wait. */
-  next(): number {
+  nextDelayMs(): number {
     this.#failures += 1
     return exponentialDelayMs(this.#failures, MS_MAX, MS_MIN) * (0.75 + Math.random() / 2)
   }

@@ -23,8 +23,8 @@ export interface CheckCommand {
 
 /** An open construct in the line: quotes, a subshell or a comment. */
 interface ShellContext {
-  readonly closer: string
-  hasBlank: boolean
+  readonly closingToken: string
+  hasWhitespace: boolean
   /** A path inside it matches `SHELL_METACHARS`. */
   hasMetachars?: true
 }
@@ -50,7 +50,7 @@ export function checkCommandOf(source: string, paths: { readonly src: string; re
 
 /** Replaces each variable name by a reference that expands to one word, given the quotes that the author has put around it. */
 function insertVariableReferences(text: string, variables: ReadonlyMap<string, string>): string {
-  const top: ShellContext = { closer: '', hasBlank: false }
+  const top: ShellContext = { closingToken: '', hasWhitespace: false }
   const scopes: ShellContext[] = []
   let isEscaped = false
   return text.replace(TOKEN, (token, at: number) => {
@@ -58,23 +58,23 @@ function insertVariableReferences(text: string, variables: ReadonlyMap<string, s
     const path = variables.get(token)
     if (path !== undefined) {
       if (SHELL_METACHARS.test(path)) for (const open of scopes) open.hasMetachars = true
-      return referenceTo(token, scope.closer)
+      return referenceTo(token, scope.closingToken)
     }
-    if (/\s/.test(token)) scope.hasBlank = true
+    if (/\s/.test(token)) scope.hasWhitespace = true
     if (isEscaped) isEscaped = false
-    else if (token === scope.closer) rejectQuotedScript(scopes.pop() as ShellContext)
-    else if (scope.closer !== "'" && scope.closer !== '\n') {
+    else if (token === scope.closingToken) rejectQuotedScript(scopes.pop() as ShellContext)
+    else if (scope.closingToken !== "'" && scope.closingToken !== '\n') {
       isEscaped = token === '\\'
-      const closer = closerOf(token, scope.closer === '"', at === 0 || /[\s;&|]/.test(text.charAt(at - 1)))
-      if (closer !== undefined) scopes.push({ closer, hasBlank: false })
+      const closingToken = closerOf(token, scope.closingToken === '"', at === 0 || /[\s;&|]/.test(text.charAt(at - 1)))
+      if (closingToken !== undefined) scopes.push({ closingToken, hasWhitespace: false })
     }
     return token
   })
 }
 
-function referenceTo(name: string, closer: string): string {
-  if (closer === '"') return `\${${name}}`
-  return closer === "'" ? `'"\${${name}}"'` : `"\${${name}}"`
+function referenceTo(name: string, closingToken: string): string {
+  if (closingToken === '"') return `\${${name}}`
+  return closingToken === "'" ? `'"\${${name}}"'` : `"\${${name}}"`
 }
 
 /** Returns the token that closes this one, or undefined if it opens nothing. */
@@ -90,8 +90,8 @@ function closerOf(token: string, isInDoubleQuotes: boolean, startsWord: boolean)
 /**
  * Several words in quotes are often a script, as in `sh -c 'test -s {{.src}}'`. We cannot quote a path safely for the script's interpreter.
  */
-function rejectQuotedScript({ closer, hasBlank, hasMetachars }: ShellContext): void {
-  if (hasMetachars !== true || !hasBlank || (closer !== '"' && closer !== "'")) return
+function rejectQuotedScript({ closingToken, hasWhitespace, hasMetachars }: ShellContext): void {
+  if (hasMetachars !== true || !hasWhitespace || (closingToken !== '"' && closingToken !== "'")) return
   throw new RenderError(
     'MUSTER_RENDER_CHECK',
     `check_cmd has the path in a quoted script, which could run a part of it: pass it as an argument, as in sh -c 'test -s "$1"' sh {{.src}}`,

@@ -11,7 +11,7 @@ export class Debounce {
   readonly #wait: DebounceWait
   readonly #run: () => void
   #timer: NodeJS.Timeout | undefined
-  #firstMs = 0
+  #firstChangeAtMs = 0
   #quietMs: number
   #ranAtMs = Number.NEGATIVE_INFINITY
 
@@ -23,21 +23,21 @@ export class Debounce {
   }
 
   /** Whether there are changes for which no run has started. */
-  get waits(): boolean {
+  get isPending(): boolean {
     return this.#timer !== undefined
   }
 
   /** Records a change. */
-  change(): void {
+  recordChange(): void {
     const nowMs = performance.now()
     const { minMs, maxMs } = this.#wait
     if (this.#timer === undefined) {
-      this.#firstMs = nowMs
+      this.#firstChangeAtMs = nowMs
       const isBurst = nowMs - this.#ranAtMs < maxMs
       this.#quietMs = isBurst ? Math.min(Math.max(this.#quietMs * 2, 1), maxMs) : minMs
     }
     clearTimeout(this.#timer)
-    const leftMs = this.#firstMs + maxMs - nowMs
+    const leftMs = this.#firstChangeAtMs + maxMs - nowMs
     this.#timer = setTimeout(() => this.#fire(), Math.max(0, Math.min(this.#quietMs, leftMs)))
   }
 

@@ -1,5 +1,6 @@
 /**
- * A `FeedSource` that adds to each path the shape and the hidden keys of the document that it belongs to.
+ * A `FeedSource` that adds to each path the shape and the hidden keys of the document that it belongs to. A document is a file stored by
+ * `muster apply`, and its shape is a hidden key that records its lists, order and types.
  *
  * They are followed on the same stream, so that a transaction still arrives whole. The stream restarts when a shape names a new hidden key.
  */
@@ -40,13 +41,13 @@ export class DocumentSource implements FeedSource {
 
   get: FeedSource['get'] = async (path, options) => {
     const reader = { get: (key: string) => this.#client.get(key, options) }
-    const { top, index, keys, shapes } = await readStoredDocument(reader, path, { mayHaveShape: () => false })
-    if (top === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, index)
+    const { root, index, keys, shapes } = await readStoredDocument(reader, path, { mayHaveShape: () => false })
+    if (root === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, index)
     const hidden = [...keys].flatMap(([key, { value }]) =>
       key.includes('/_', path.length - 1) ? [[key, value] as const] : [],
     )
     return {
-      node: top,
+      node: root,
       index,
       hidden: withShape(path, shapes, new Map(hidden), (key) => key === path || keys.has(key)),
     }
@@ -95,10 +96,10 @@ export class DocumentSource implements FeedSource {
     for await (const views of this.#client.followTogether([...followed], { ...options, onRefused })) {
       if (refused.size === paths.length) return false
       if (documents.update(views) && documents.extraPaths().some((path) => !followed.has(path))) {
-        yield documents.partial()
+        yield documents.partialViews()
         return true
       }
-      yield documents.changedBy(views)
+      yield documents.affectedViews(views)
     }
     return false
   }
@@ -110,7 +111,7 @@ class FollowedDocuments {
   readonly #views = new Map<string, View>()
   readonly #shapes = new Map<string, DocumentNode>()
   /** The hidden paths below each followed path. */
-  readonly #hidden = new Map<string, readonly string[]>()
+  readonly #hiddenPaths = new Map<string, readonly string[]>()
   #isRestart = false
 
   constructor(paths: readonly string[]) {
@@ -123,7 +124,7 @@ class FollowedDocuments {
   }
 
   extraPaths(): readonly string[] {
-    return [...this.#shapeKeys, ...[...this.#hidden.values()].flat()]
+    return [...this.#shapeKeys, ...[...this.#hiddenPaths.values()].flat()]
   }
 
   markRestart(): void {
@@ -132,26 +133,26 @@ class FollowedDocuments {
 
   /** @returns whether a shape has changed. */
   update(views: ReadonlyMap<string, View>): boolean {
-    let isReshaped = false
+    let hasShapeChanged = false
     for (const [path, view] of views) {
       this.#views.set(path, view)
       if (!this.#shapeKeys.has(path)) continue
-      isReshaped = true
+      hasShapeChanged = true
       const shape = decodeShape(view.nodes.get(path)?.value)
       if (shape === undefined) this.#shapes.delete(parentOf(path))
       else this.#shapes.set(parentOf(path), shape)
     }
-    if (!isReshaped) return false
-    const named = [...this.#shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)])
+    if (!hasShapeChanged) return false
+    const hiddenKeys = [...this.#shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)])
     for (const path of this.#paths)
-      this.#hidden.set(
+      this.#hiddenPaths.set(
         path,
-        named.filter((key) => key !== path && isWithin(path, key)),
+        hiddenKeys.filter((key) => key !== path && isWithin(path, key)),
       )
     return true
   }
 
-  partial(): FeedViews {
+  partialViews(): FeedViews {
     return new Map(
       this.#paths.flatMap((path) => {
         const view = this.#views.get(path)
@@ -161,16 +162,19 @@ class FollowedDocuments {
   }
 
   /** Returns the views of the followed paths that these updates affect. */
-  changedBy(views: ReadonlyMap<string, View>): FeedViews {
+  affectedViews(views: ReadonlyMap<string, View>): FeedViews {
     const changed = new Map<string, FeedView>()
     const index = views.values().next().value?.index ?? 0
-    const isOnlyOwn = [...views.keys()].every((key) => this.#hidden.has(key) && !key.includes('/_'))
-    for (const path of isOnlyOwn ? views.keys() : this.#paths) {
+    const isOnlyFollowedPaths = [...views.keys()].every((key) => this.#hiddenPaths.has(key) && !key.includes('/_'))
+    for (const path of isOnlyFollowedPaths ? views.keys() : this.#paths) {
       const own = this.#views.get(path)
-      const named = this.#hidden.get(path) ?? []
-      if (own === undefined || ![path, ...named, ...selfAndAncestors(path).map(shapeKey)].some((key) => views.has(key)))
+      const hiddenKeys = this.#hiddenPaths.get(path) ?? []
+      if (
+        own === undefined ||
+        ![path, ...hiddenKeys, ...selfAndAncestors(path).map(shapeKey)].some((key) => views.has(key))
+      )
         continue
-      const nodes = named.flatMap((key) => [...(this.#views.get(key)?.nodes.values() ?? [])])
+      const nodes = hiddenKeys.flatMap((key) => [...(this.#views.get(key)?.nodes.values() ?? [])])
       const keys = new Map(nodes.map(({ path: key, dir, value }) => [key, dir ? undefined : value]))
       const hidden = withShape(path, this.#shapes, keys, (key) => own.nodes.has(key) || keys.has(key))
       changed.set(path, { ...own, index, hidden, fresh: own.fresh && views.has(path) })
@@ -183,9 +187,12 @@ class FollowedDocuments {
    * which would otherwise turn lists into maps.
    */
   withoutShapes(views: FeedViews): FeedViews {
-    const placeholder = (path: string): string => (this.#hidden.get(path)?.length ? LACKS_HIDDEN_KEYS : '')
-    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), placeholder(path)]])
-    return this.#flagRestart(new Map([...views].map(([path, view]) => [path, { ...view, hidden: unknown(path) }])))
+    const placeholder = (path: string): string => (this.#hiddenPaths.get(path)?.length ? LACKS_HIDDEN_KEYS : '')
+    const placeholderShapeOf = (path: string) =>
+      shapeAt(this.#shapes, path) && new Map([[shapeKey(path), placeholder(path)]])
+    return this.#flagRestart(
+      new Map([...views].map(([path, view]) => [path, { ...view, hidden: placeholderShapeOf(path) }])),
+    )
   }
 
   #flagRestart(views: FeedViews): FeedViews {

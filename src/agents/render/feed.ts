@@ -14,11 +14,11 @@ const CATCH_UP_THRESHOLD = 20
 
 /** The fields that `DocumentSource` adds to the view of a path. */
 export interface DocumentPart {
-  /** The hidden keys and the shape of the path's document. */
+  /** The hidden keys of the path's document, and its shape: the key that records the document's lists, order and types. */
   readonly hidden?: ReadonlyMap<string, string> | undefined
   /** Hidden keys of the last transaction are still being read. Another view follows. */
   readonly isPartial?: true
-  /** The stream was restarted on purpose, so `fresh` does not mean that events were lost. */
+  /** The stream was restarted on purpose. So the view's `fresh` flag, which marks a full read, does not mean that events were lost. */
   readonly isRestart?: true
 }
 
@@ -92,7 +92,7 @@ export class PathFeed {
   /** A direct read that is newer than the events received so far. */
   #readAhead: Snapshot | undefined
   #viewsSinceRead = 0
-  #problem: unknown
+  #error: unknown
 
   constructor(path: string, source: FeedSource) {
     this.path = path
@@ -122,7 +122,7 @@ export class PathFeed {
 
   /** The current contents, or undefined before the first response. @throws the error that stopped the feed, if any. */
   snapshot(): Snapshot | undefined {
-    if (this.#problem !== undefined) throw this.#problem
+    if (this.#error !== undefined) throw this.#error
     if (this.#readAhead !== undefined) return this.#readAhead
     if (this.#view === undefined || this.#view.isPartial) return undefined
     const snapshot = snapshotOf(this.path, this.#view)
@@ -138,14 +138,14 @@ export class PathFeed {
   update(view: FeedView): void {
     this.#view = view
     this.#viewsSinceRead += 1
-    this.#problem = undefined
+    this.#error = undefined
     if (this.#readAhead !== undefined && view.index <= this.#readAhead.index && !view.fresh) return
     this.#readAhead = undefined
     this.#notify()
   }
 
-  fail(problem: unknown): void {
-    this.#problem = problem
+  fail(error: unknown): void {
+    this.#error = error
     this.#notify()
   }
 

@@ -33,20 +33,20 @@ export class TomlFields {
     return value
   }
 
-  texts(field: string): readonly string[] {
+  textList(field: string): readonly string[] {
     const value = this.raw(field) ?? []
     if (Array.isArray(value) && value.every((one) => typeof one === 'string')) return value
     throw configError(this.#name, `${field} is not a list of strings`)
   }
 
-  switch(field: string): boolean | undefined {
+  boolean(field: string): boolean | undefined {
     const value = this.raw(field)
     if (value === undefined || typeof value === 'boolean') return value
     throw configError(this.#name, `${field} is neither true nor false`)
   }
 
   /** A user or group id. -1 counts as absent, as in confd. */
-  number(field: string): number | undefined {
+  ownerId(field: string): number | undefined {
     const value = this.raw(field)
     if (value === undefined || value === -1) return undefined
     if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
@@ -69,12 +69,12 @@ export class TomlFields {
     return signal
   }
 
-  wait(field: string): DebounceWait | undefined {
+  debounceWait(field: string): DebounceWait | undefined {
     const value = this.text(field)
-    const wait = value === undefined ? undefined : parseWait(value)
-    if (value !== undefined && wait === undefined)
+    const debounceWait = value === undefined ? undefined : parseWait(value)
+    if (value !== undefined && debounceWait === undefined)
       throw configError(this.#name, `${field} is "${value}": expected a value like "2s:10s", up to ${DURATION_MAX}`)
-    return wait
+    return debounceWait
   }
 
   duration(field: string): number | undefined {

@@ -49,11 +49,11 @@ export class FileGroup {
   readonly #kill = new AbortController()
   readonly #backoff = new Backoff()
   /** The jobs whose files may be out of date. */
-  readonly #due = new Set<TemplateJob>()
+  readonly #dirtyJobs = new Set<TemplateJob>()
   #running: Promise<boolean> | undefined
   /** Set if these files are read by a command that is restarted on changes. */
   readonly #goodFiles: GoodFiles | undefined
-  #changed = false
+  #changedDuringRun = false
   #retryTimer: NodeJS.Timeout | undefined
 
   constructor(
@@ -75,18 +75,18 @@ export class FileGroup {
   }
 
   /** Call this when the keys of a template have changed. It is rendered after the debounce. */
-  change(job: TemplateJob): void {
+  markChanged(job: TemplateJob): void {
     if (this.#shutdown.signal.aborted) return
-    this.#due.add(job)
+    this.#dirtyJobs.add(job)
     job.pending = true
-    if (this.#running !== undefined) this.#changed = true
-    else this.#debounce.change()
+    if (this.#running !== undefined) this.#changedDuringRun = true
+    else this.#debounce.recordChange()
   }
 
   /** Applies pending changes without waiting for the debounce. Resolves when the files reflect all changes known at the call. */
   async flush(): Promise<void> {
     await this.#running
-    if (this.#debounce.waits) await this.#startAttempt()
+    if (this.#debounce.isPending) await this.#startAttempt()
     else await this.#running
   }
 
@@ -96,7 +96,7 @@ export class FileGroup {
    */
   async attemptAll(): Promise<boolean> {
     while (this.#running !== undefined) await this.#running
-    for (const job of this.jobs) this.#due.add(job)
+    for (const job of this.jobs) this.#dirtyJobs.add(job)
     return this.#attempt(undefined)
   }
 
@@ -106,20 +106,20 @@ export class FileGroup {
     if (goodFiles === undefined) return
     while (this.#running !== undefined) await this.#running
     if (this.#shutdown.signal.aborted) return
-    const jobs = this.jobs.filter(({ resource }) => goodFiles.good.has(resource.dest))
+    const jobs = this.jobs.filter(({ resource }) => goodFiles.lastGoodTexts.has(resource.dest))
     this.#running = this.#replaceFiles(
-      new Map(jobs.map((job) => [job, goodFiles.good.get(job.resource.dest) as string])),
+      new Map(jobs.map((job) => [job, goodFiles.lastGoodTexts.get(job.resource.dest) as string])),
     ).then((failure) => {
       this.#running = undefined
       for (const job of jobs) {
-        job.failed(failure?.error ?? goodFiles.error, {
+        job.recordFailure(failure?.error ?? goodFiles.error, {
           fileState:
             failure === undefined ? 'the last good file is back in place' : 'cannot put the last good file back',
         })
-        this.#due.add(job)
+        this.#dirtyJobs.add(job)
       }
       // A change may have arrived since the command exited.
-      if (this.#keys instanceof FollowedKeys && !this.#shutdown.signal.aborted) this.#debounce.change()
+      if (this.#keys instanceof FollowedKeys && !this.#shutdown.signal.aborted) this.#debounce.recordChange()
       return false
     })
     await this.#running
@@ -138,7 +138,7 @@ export class FileGroup {
   async #startAttempt(): Promise<void> {
     // A retry and a change may coincide. If they ran concurrently, the one with older keys could replace the file last.
     if (this.#running !== undefined) {
-      this.#changed = true
+      this.#changedDuringRun = true
       return
     }
     clearTimeout(this.#retryTimer)
@@ -146,18 +146,18 @@ export class FileGroup {
     await this.#attempt(this.#hooks.before, (ok) => {
       if (this.#shutdown.signal.aborted) return
       if (ok) this.#backoff.reset()
-      else this.#retryTimer = setTimeout(() => void this.#startAttempt(), this.#backoff.next())
-      if (this.#changed) this.#debounce.change()
-      this.#changed = false
+      else this.#retryTimer = setTimeout(() => void this.#startAttempt(), this.#backoff.nextDelayMs())
+      if (this.#changedDuringRun) this.#debounce.recordChange()
+      this.#changedDuringRun = false
     })
   }
 
   /** @param onDone Called before any caller that awaits the attempt resumes. */
   #attempt(before: GroupHooks['before'], onDone?: (ok: boolean) => void): Promise<boolean> {
     if (this.#shutdown.signal.aborted) return Promise.resolve(false)
-    this.#running = this.#updateDueFiles(before).then((ok) => {
+    this.#running = this.#updateDirtyFiles(before).then((ok) => {
       this.#running = undefined
-      for (const job of this.jobs) job.pending = this.#due.has(job) && (!ok || this.#changed)
+      for (const job of this.jobs) job.pending = this.#dirtyJobs.has(job) && (!ok || this.#changedDuringRun)
       onDone?.(ok)
       this.#hooks.after?.()
       return ok
@@ -165,53 +165,53 @@ export class FileGroup {
     return this.#running
   }
 
-  async #updateDueFiles(before: GroupHooks['before']): Promise<boolean> {
-    for (const job of this.#due) job.pending = true
+  async #updateDirtyFiles(before: GroupHooks['before']): Promise<boolean> {
+    for (const job of this.#dirtyJobs) job.pending = true
     await before?.()
     await this.#keys.prepare(
-      [...new Set([...this.#due].flatMap(({ resource }) => resource.keys))],
+      [...new Set([...this.#dirtyJobs].flatMap(({ resource }) => resource.keys))],
       this.#shutdown.signal,
     )
     if (this.#shutdown.signal.aborted) return false
-    const { works: inputs, isAllRead } = this.#readDueKeys()
+    const { inputs, isAllRead } = this.#readDirtyJobKeys()
     const failures = await this.#updateAllPossible(inputs)
     // A command that we killed is not reported as failed. A command that fails by itself during shutdown is reported as usual.
     if (this.#kill.signal.aborted) return false
     for (const [job, snapshots] of inputs) {
       const failure = failures.get(job)
       if (failure === undefined) {
-        job.succeeded(snapshots)
+        job.recordSuccess(snapshots)
         if (!this.#settings.noop)
-          this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots, this.#goodFiles?.settleMs)
+          this.#lastGood.recordGood(job.resource.dest, job.resource.keys, snapshots, this.#goodFiles?.settleMs)
       } else {
         const { error, failedJob, fileStates } = failure
-        job.failed(error, {
+        job.recordFailure(error, {
           snapshots,
           fileState: fileStates.get(job),
           culprit: failedJob === job ? undefined : failedJob,
         })
-        this.#due.add(job)
+        this.#dirtyJobs.add(job)
       }
     }
     return isAllRead && failures.size === 0
   }
 
   /** Reads synchronously, so that all templates see the same state of the store. */
-  #readDueKeys(): { readonly works: readonly JobInput[]; readonly isAllRead: boolean } {
+  #readDirtyJobKeys(): { readonly inputs: readonly JobInput[]; readonly isAllRead: boolean } {
     const inputs: JobInput[] = []
     let isAllRead = true
-    for (const job of this.jobs.filter((one) => this.#due.has(one))) {
+    for (const job of this.jobs.filter((one) => this.#dirtyJobs.has(one))) {
       try {
         const snapshots = this.#lastGood.read(job.resource.dest, this.#keys, job.resource.keys)
         if (snapshots === undefined) continue
         inputs.push([job, snapshots])
-        this.#due.delete(job)
+        this.#dirtyJobs.delete(job)
       } catch (error) {
-        job.failed(error, {})
+        job.recordFailure(error, {})
         isAllRead = false
       }
     }
-    return { works: inputs, isAllRead }
+    return { inputs, isAllRead }
   }
 
   /**
@@ -225,7 +225,7 @@ export class FileGroup {
       const failure = await this.#updateFiles(inputs)
       if (failure === undefined) break
       const isLeftOut = ([job, snapshots]: JobInput): boolean =>
-        job.failedWith(snapshots) || (job === failure.failedJob && job.state.lastSuccessMs === undefined)
+        job.lastFailedWith(snapshots) || (job === failure.failedJob && job.state.lastSuccessMs === undefined)
       const leftOut = inputs.some(isLeftOut) ? inputs.filter(isLeftOut) : inputs
       for (const [job] of leftOut) failures.set(job, failure)
       inputs = inputs.filter(([job]) => !failures.has(job))
@@ -237,7 +237,7 @@ export class FileGroup {
     const texts = new Map<TemplateJob, string>()
     try {
       for (const [job, snapshots] of inputs) texts.set(job, await job.render(snapshots))
-      if (this.#goodFiles?.isFatal(byDest(texts)) === true) throw this.#goodFiles.error
+      if (this.#goodFiles?.hasCrashedWith(byDest(texts)) === true) throw this.#goodFiles.error
     } catch (error) {
       return { error, failedJob: inputs[texts.size]?.[0], fileStates: new Map() }
     }

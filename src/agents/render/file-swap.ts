@@ -23,7 +23,7 @@ export interface StagedJob {
 interface ReplacedFile {
   readonly job: TemplateJob
   /** The backup of the old file, or undefined if there was none. */
-  readonly before: StagedFile | undefined
+  readonly backup: StagedFile | undefined
   /** Why the file may not survive a power failure. */
   readonly syncError: string | undefined
 }
@@ -48,12 +48,12 @@ export class FileSwap {
   async run(stagedJobs: readonly StagedJob[]): Promise<void> {
     const { log } = this.#settings
     try {
-      await this.#replace(stagedJobs.filter(({ staged }) => !staged.same))
+      await this.#replace(stagedJobs.filter(({ staged }) => !staged.isUnchanged))
       for (const { job } of this.#replaced) {
         job.state.replaced += 1
-        job.state.owesReload = true
+        job.state.isReloadPending = true
       }
-      await this.#reload(stagedJobs.map(({ job }) => job).filter(({ state }) => state.owesReload))
+      await this.#reload(stagedJobs.map(({ job }) => job).filter(({ state }) => state.isReloadPending))
     } finally {
       for (const backup of this.#backups.values()) await backup?.discard()
     }
@@ -69,21 +69,22 @@ export class FileSwap {
   async #replace(stagedJobs: readonly StagedJob[]): Promise<void> {
     const checkOf = ({ job }: StagedJob): string | undefined =>
       this.#settings.syncOnly ? undefined : job.resource.checkCommand
-    const early = stagedJobs.filter((stagedJob) => checksStagedFile(checkOf(stagedJob) ?? ''))
-    const others = stagedJobs.filter((stagedJob) => !early.includes(stagedJob))
-    const checked = others.filter((stagedJob) => checkOf(stagedJob) !== undefined)
+    const checkedWhileStaged = stagedJobs.filter((stagedJob) => checksStagedFile(checkOf(stagedJob) ?? ''))
+    const replacedFirst = stagedJobs.filter((stagedJob) => !checkedWhileStaged.includes(stagedJob))
+    const checkedInPlace = replacedFirst.filter((stagedJob) => checkOf(stagedJob) !== undefined)
     const hasCommand =
       !this.#settings.syncOnly && stagedJobs.some(({ job }) => job.resource.reload.command !== undefined)
-    const mayRollBack = stagedJobs.length > 1 || checked.length > 0 || hasCommand
+    const mayRollBack = stagedJobs.length > 1 || checkedInPlace.length > 0 || hasCommand
     try {
       // Make the backups first, so that a full disk cannot prevent the rollback.
       for (const { job } of mayRollBack ? stagedJobs : [])
         await this.#runStep(job, async () => this.#backups.set(job, await stageRollbackCopy(job.resource.dest)))
-      for (const stagedJob of others) await this.#runStep(stagedJob.job, () => this.#replaceFile(stagedJob))
-      for (const { job, staged } of early) await this.#runStep(job, () => this.#check(job, staged.path, new Set()))
-      for (const stagedJob of early) await this.#runStep(stagedJob.job, () => this.#replaceFile(stagedJob))
+      for (const stagedJob of replacedFirst) await this.#runStep(stagedJob.job, () => this.#replaceFile(stagedJob))
+      for (const { job, staged } of checkedWhileStaged)
+        await this.#runStep(job, () => this.#check(job, staged.path, new Set()))
+      for (const stagedJob of checkedWhileStaged) await this.#runStep(stagedJob.job, () => this.#replaceFile(stagedJob))
       const done = new Set<string>()
-      for (const { job } of checked) await this.#check(job, job.resource.dest, done)
+      for (const { job } of checkedInPlace) await this.#check(job, job.resource.dest, done)
     } catch (error) {
       await this.#rollBack()
       throw error
@@ -97,7 +98,7 @@ export class FileSwap {
   }
 
   async #replaceFile({ job, staged }: StagedJob): Promise<void> {
-    this.#replaced.push({ job, syncError: await staged.replace(), before: this.#backups.get(job) })
+    this.#replaced.push({ job, syncError: await staged.replace(), backup: this.#backups.get(job) })
     this.fileStates.set(job, 'the new file is still in place')
   }
 
@@ -108,22 +109,22 @@ export class FileSwap {
     const run = source.includes('{{') ? JSON.stringify([line, variables]) : line
     if (done.has(run)) return
     done.add(run)
-    const result = await runCommand(line, resource.commandMs, this.#kill, source, variables)
+    const result = await runCommand(line, resource.commandTimeoutMs, this.#kill, source, variables)
     if (result.ok) return
     // Show the destination in the output, because the staged path differs each time.
     const outputSuffix = result.output === '' ? '' : `: ${result.output.replaceAll(path, () => resource.dest)}`
-    throw new RenderError('MUSTER_RENDER_CHECK', `check_cmd ${result.how}${outputSuffix}`)
+    throw new RenderError('MUSTER_RENDER_CHECK', `check_cmd ${result.exitDescription}${outputSuffix}`)
   }
 
   /** Tries to restore every file, even if some fail. */
   async #rollBack(): Promise<void> {
-    const ends = await Promise.allSettled(
-      this.#replaced.map(async ({ job, before }) => {
-        await (before === undefined ? removeFile(job.resource.dest) : before.replace())
-        this.fileStates.set(job, before === undefined ? 'there is no file yet' : 'the last good file is back in place')
+    const results = await Promise.allSettled(
+      this.#replaced.map(async ({ job, backup }) => {
+        await (backup === undefined ? removeFile(job.resource.dest) : backup.replace())
+        this.fileStates.set(job, backup === undefined ? 'there is no file yet' : 'the last good file is back in place')
       }),
     )
-    for (const end of ends) if (end.status === 'rejected') throw end.reason
+    for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 
   async #reload(jobs: readonly TemplateJob[]): Promise<void> {
@@ -137,43 +138,43 @@ export class FileSwap {
         if (wasSignalled || resource.reload.command !== undefined) state.reloads += 1
       }
     }
-    for (const { state } of jobs) state.owesReload = false
+    for (const { state } of jobs) state.isReloadPending = false
   }
 
   /** If a command fails, the old files are restored. If there were none, the new files stay, and their reload stays pending. */
   async #runCommands(jobs: readonly TemplateJob[]): Promise<void> {
-    const begun: TemplateJob[] = []
+    const startedJobs: TemplateJob[] = []
     try {
       for (const job of jobs) {
         const { command } = job.resource.reload
-        if (command === undefined || begun.some(({ resource }) => resource.reload.command === command)) continue
-        begun.push(job)
+        if (command === undefined || startedJobs.some(({ resource }) => resource.reload.command === command)) continue
+        startedJobs.push(job)
         await this.#runCommand(job)
       }
     } catch (error) {
-      if (this.#replaced.every(({ before }) => before === undefined)) throw error
+      if (this.#replaced.every(({ backup }) => backup === undefined)) throw error
       await this.#rollBack()
-      await this.#reloadOld(begun)
+      await this.#reloadAfterRollback(startedJobs)
       throw error
     }
   }
 
   /** Reloads again after a rollback. Some programs have loaded the new files by now, and a failed restart may have left a program stopped. */
-  async #reloadOld(begun: readonly TemplateJob[]): Promise<void> {
+  async #reloadAfterRollback(startedJobs: readonly TemplateJob[]): Promise<void> {
     let isReloaded = true
-    for (const job of begun) {
+    for (const job of startedJobs) {
       await this.#runCommand(job).catch(() => {
         isReloaded = false
       })
     }
     for (const { job } of this.#replaced) {
-      if (isReloaded) job.state.owesReload = false
+      if (isReloaded) job.state.isReloadPending = false
       else this.fileStates.set(job, `${this.fileStates.get(job)}, but its readers may not have noticed`)
     }
   }
 
   async #runCommand({ resource }: TemplateJob): Promise<void> {
-    const output = await runReload(resource.reload.command ?? '', resource.commandMs, this.#kill)
+    const output = await runReload(resource.reload.command ?? '', resource.commandTimeoutMs, this.#kill)
     if (output !== '') this.#settings.log.debug({ template: resource.name, output }, 'reload_cmd said')
   }
 }

@@ -30,7 +30,7 @@ export class PathFollower {
   }
 
   /** The feed of a path that is followed. */
-  peek(path: string): PathFeed | undefined {
+  feedOf(path: string): PathFeed | undefined {
     return this.#feeds.get(path)
   }
 
@@ -39,7 +39,7 @@ export class PathFollower {
     if (paths.size === this.#feeds.size && [...paths].every((path) => this.#feeds.has(path))) return
     this.#abortController.abort()
     await this.#done
-    this.#feeds = new Map([...paths].map((path) => [path, this.peek(path) ?? new PathFeed(path, this.#source)]))
+    this.#feeds = new Map([...paths].map((path) => [path, this.feedOf(path) ?? new PathFeed(path, this.#source)]))
     this.#abortController = new AbortController()
     this.#done = this.#run([...this.#feeds.values()], this.#abortController.signal)
   }
@@ -50,13 +50,13 @@ export class PathFollower {
 
   async #run(feeds: readonly PathFeed[], signal: AbortSignal): Promise<void> {
     while (feeds.length > 0 && !signal.aborted) {
-      const noStreams = await this.#loop(feeds, signal)
-      if (noStreams === undefined) return
-      if (noStreams.isTooLong)
+      const noStreamError = await this.#loop(feeds, signal)
+      if (noStreamError === undefined) return
+      if (noStreamError.isTooLong)
         this.#log.warn({}, 'too many keys for one stream: a file may show a part of a transaction')
       const upgraded = new AbortController()
       const isUpgraded = (): boolean => {
-        if (this.#source.hasStreams && !noStreams.isTooLong) upgraded.abort()
+        if (this.#source.hasStreams && !noStreamError.isTooLong) upgraded.abort()
         return upgraded.signal.aborted
       }
       const combinedSignal = AbortSignal.any([signal, upgraded.signal])
@@ -75,7 +75,7 @@ export class PathFollower {
       const restart = new AbortController()
       const combinedSignal = AbortSignal.any([signal, restart.signal])
       const onRefused = (path: string, error: unknown): void => {
-        this.peek(path)?.fail(error)
+        this.feedOf(path)?.fail(error)
         if (feeds.length > 1) void this.#whenReadable(path, combinedSignal).then(() => restart.abort())
       }
       try {
@@ -96,7 +96,7 @@ export class PathFollower {
       } finally {
         restart.abort()
       }
-      await pause(backoff.next(), signal)
+      await pause(backoff.nextDelayMs(), signal)
     }
     return undefined
   }
@@ -118,7 +118,7 @@ export class PathFollower {
       }
       wasLogged = isResync
       isFirst = false
-      for (const [each, seen] of views) this.peek(each)?.update(seen)
+      for (const [viewPath, pathView] of views) this.feedOf(viewPath)?.update(pathView)
     }
   }
 
@@ -126,7 +126,7 @@ export class PathFollower {
   async #whenReadable(path: string, signal: AbortSignal): Promise<void> {
     const backoff = new Backoff()
     while (!signal.aborted) {
-      await pause(backoff.next(), signal)
+      await pause(backoff.nextDelayMs(), signal)
       if (await readSnapshot(this.#source, path, signal).catch(() => undefined)) return
     }
   }

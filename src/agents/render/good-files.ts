@@ -1,8 +1,9 @@
 /**
- * Keeps the last good files for `--restart`, and restores them if the program fails after a restart. A participant of a rollout group tries
- * its last good version first.
+ * Keeps the last good files for `--restart`, and restores them if the program fails after a restart. In a rollout group (`--group`), the
+ * agent first tries the last good version of its keys.
  *
- * The next change does not wait for the settle time. Files that have crashed the program are not tried again until one of them changes.
+ * Files count as good once the program has run with them for the settle time. The next change does not wait for that. Files that have
+ * crashed the program are not tried again until one of them changes.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Supervisor } from '../supervisor/supervisor.ts'
@@ -13,50 +14,50 @@ type FileTexts = ReadonlyMap<string, string>
 
 export class GoodFiles {
   /** Whether a rollout will roll the program back if it fails now. */
-  hasOtherRollback: () => boolean = () => false
+  willRolloutRollBack: () => boolean = () => false
   readonly settleMs: number
   readonly #supervisor: Supervisor
   readonly #restore: () => Promise<void>
   /** The files that are in place, or are being put in place. */
   #placed: FileTexts = new Map()
-  #good: FileTexts = new Map()
-  #fatal: { readonly texts: FileTexts; readonly error: RenderError } | undefined
+  #lastGood: FileTexts = new Map()
+  #crashed: { readonly texts: FileTexts; readonly error: RenderError } | undefined
   /** The files of the last start. `isSettled`: the program has run for the settle time, or does not need to. */
-  #run: { readonly texts: FileTexts; isSettled: boolean } | undefined
+  #lastStart: { readonly texts: FileTexts; isSettled: boolean } | undefined
   #timer: NodeJS.Timeout | undefined
   #isTrusted = true
   #isRestoring = false
 
-  /** @param restore Puts the files of `good` in place. Never rejects. */
+  /** @param restore Puts the files of `lastGoodTexts` in place. Never rejects. */
   constructor(supervisor: Supervisor, settleMs: number, restore: () => Promise<void>) {
     this.#supervisor = supervisor
     this.settleMs = settleMs
     this.#restore = restore
-    supervisor.rescue = (status) => this.#rescue(status)
+    supervisor.tryRecoverFromCrash = (status) => this.#restoreAfterCrash(status)
   }
 
   get isRestoring(): boolean {
     return this.#isRestoring
   }
 
-  get good(): FileTexts {
-    return this.#good
+  get lastGoodTexts(): FileTexts {
+    return this.#lastGood
   }
 
   /** Why the files do not match the keys. */
   get error(): RenderError | undefined {
-    return this.#fatal?.error
+    return this.#crashed?.error
   }
 
   /**
    * Whether these texts crashed the program, and differ from those that it runs with. Once other texts have been rendered, they may be
    * tried again.
    */
-  isFatal(texts: FileTexts): boolean {
-    const isAll = (known: FileTexts | undefined): boolean =>
+  hasCrashedWith(texts: FileTexts): boolean {
+    const matches = (known: FileTexts | undefined): boolean =>
       [...texts].every(([dest, text]) => known?.get(dest) === text)
-    if (!isAll(this.#fatal?.texts) && !this.#supervisor.isDown) this.#fatal = undefined
-    return isAll(this.#fatal?.texts) && !isAll(this.#placed)
+    if (!matches(this.#crashed?.texts) && !this.#supervisor.isDown) this.#crashed = undefined
+    return matches(this.#crashed?.texts) && !matches(this.#placed)
   }
 
   async trackPlacement(texts: FileTexts, place: () => Promise<void>): Promise<void> {
@@ -72,7 +73,7 @@ export class GoodFiles {
 
   /** Starts the program with files that need no trial: the initial files, or the last good ones. */
   start(): Promise<void> {
-    this.#run = { texts: this.#placed, isSettled: true }
+    this.#lastStart = { texts: this.#placed, isSettled: true }
     this.#keepIfSettled()
     return this.#supervisor.start()
   }
@@ -81,10 +82,10 @@ export class GoodFiles {
   async restart(): Promise<void> {
     const run = { texts: this.#placed, isSettled: false }
     this.#keepAsFallback()
-    this.#run = undefined
+    this.#lastStart = undefined
     await this.#supervisor.start()
-    this.#run = run
-    if (!isDeepStrictEqual(run.texts, this.#good)) this.#fatal = undefined
+    this.#lastStart = run
+    if (!isDeepStrictEqual(run.texts, this.#lastGood)) this.#crashed = undefined
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
       run.isSettled = true
@@ -92,31 +93,34 @@ export class GoodFiles {
     }, this.settleMs).unref()
   }
 
-  /** Files of a version that is on trial do not replace the last good ones. */
-  trust(isGood: boolean): void {
-    this.#isTrusted = isGood
+  /** Pass false while a rollout is trying an unconfirmed version. The files of such a version do not replace the last good ones. */
+  setTrusted(isTrusted: boolean): void {
+    this.#isTrusted = isTrusted
     this.#keepIfSettled()
   }
 
   #keepIfSettled(): void {
-    if (this.#isTrusted && this.#run?.isSettled === true) this.#good = this.#run.texts
+    if (this.#isTrusted && this.#lastStart?.isSettled === true) this.#lastGood = this.#lastStart.texts
   }
 
-  /** A participant that started with a trial has no trusted files. Files that have worked for the settle time are better than none. */
+  /**
+   * An agent whose first start was the trial of an unconfirmed version has no trusted files. Files that have worked for the settle time are
+   * better than none.
+   */
   #keepAsFallback(): void {
-    if (this.#good.size > 0 || this.#run === undefined) return
-    const { upMs, check } = this.#supervisor.vitals
-    if (upMs >= this.settleMs && (check === 'passing' || check === 'none')) this.#good = this.#run.texts
+    if (this.#lastGood.size > 0 || this.#lastStart === undefined) return
+    const { uptimeMs, check } = this.#supervisor.vitals
+    if (uptimeMs >= this.settleMs && (check === 'passing' || check === 'none')) this.#lastGood = this.#lastStart.texts
   }
 
-  #rescue(status: number): boolean {
-    const run = this.#run
-    this.#run = undefined
+  #restoreAfterCrash(status: number): boolean {
+    const run = this.#lastStart
+    this.#lastStart = undefined
     // A rollout group keeps the agent alive even if the last good files fail. They can then no longer be used for a rollback.
-    if (isDeepStrictEqual(run?.texts, this.#good)) this.#good = new Map()
-    if (run?.isSettled !== false || this.#good.size === 0 || this.hasOtherRollback()) return false
+    if (isDeepStrictEqual(run?.texts, this.#lastGood)) this.#lastGood = new Map()
+    if (run?.isSettled !== false || this.#lastGood.size === 0 || this.willRolloutRollBack()) return false
     const error = new RenderError('MUSTER_RENDER_RELOAD', `the command exited with status ${status} after its restart`)
-    this.#fatal = { texts: run.texts, error }
+    this.#crashed = { texts: run.texts, error }
     this.#isRestoring = true
     void this.#restore().then(() => {
       this.#isRestoring = false

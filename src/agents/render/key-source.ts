@@ -20,22 +20,22 @@ export interface KeySource {
   snapshot(path: string): Snapshot | undefined
 }
 
-/** Decides which version of the followed keys an agent gets, and when. */
-export interface Stager {
-  /** Call this again when the paths change. */
-  stage(follower: PathFollower, paths: readonly string[], consumer: KeyConsumer): KeySource
+/** Sits between the followed keys and their consumer. It decides which version of the keys the consumer gets, and when. */
+export interface RolloutGate {
+  /** Returns the source from which the consumer must read its keys. Call this again when the paths change. */
+  attach(follower: PathFollower, paths: readonly string[], consumer: KeyConsumer): KeySource
 }
 
 export interface KeyConsumer {
   /**
-   * Applies the keys now. Resolves when the program has them, or `problem` has the reason why not. @param isOnTrial If there is a problem,
-   * the old keys will be applied next.
+   * Applies the keys now. Resolves when the program has them, or `problem` has the reason why not. @param isOnTrial A rollout is trying
+   * these keys. If there is a problem, the old keys will be applied next.
    */
   refresh(isOnTrial?: boolean): Promise<void>
   readonly problem: string | undefined
   /** The template resource that has the problem, with the code of its error. */
   readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
-  readonly lastGood: { trust(isGood: boolean): void }
+  readonly lastGood: { setTrusted(isTrusted: boolean): void }
 }
 
 export class FollowedKeys implements KeySource {
@@ -46,18 +46,18 @@ export class FollowedKeys implements KeySource {
   }
 
   async prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
-    for (const path of paths) await this.#follower.peek(path)?.catchUp(signal)
+    for (const path of paths) await this.#follower.feedOf(path)?.catchUp(signal)
   }
 
   snapshot(path: string): Snapshot | undefined {
-    return this.#follower.peek(path)?.snapshot()
+    return this.#follower.feedOf(path)?.snapshot()
   }
 }
 
 export class FetchedKeys implements KeySource {
   readonly #source: FeedSource
-  readonly #found = new Map<string, Snapshot>()
-  readonly #problems = new Map<string, unknown>()
+  readonly #snapshots = new Map<string, Snapshot>()
+  readonly #errors = new Map<string, unknown>()
 
   constructor(source: FeedSource) {
     this.#source = source
@@ -65,35 +65,35 @@ export class FetchedKeys implements KeySource {
 
   /** Errors are thrown later, by `snapshot`. */
   async prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
-    this.#found.clear()
-    this.#problems.clear()
+    this.#snapshots.clear()
+    this.#errors.clear()
     const read = (path: string): Promise<unknown> =>
       readSnapshot(this.#source, path, signal).then(
-        (snapshot) => this.#found.set(path, snapshot),
-        (error: unknown) => this.#problems.set(path, error),
+        (snapshot) => this.#snapshots.set(path, snapshot),
+        (error: unknown) => this.#errors.set(path, error),
       )
     await pMap(paths, read, { concurrency: READS_AT_ONCE })
     // A transaction may have been applied between two of the reads.
-    if (new Set([...this.#found.values()].map(({ index }) => index)).size > 1) await this.#readConsistently(signal)
+    if (new Set([...this.#snapshots.values()].map(({ index }) => index)).size > 1) await this.#readConsistently(signal)
   }
 
   snapshot(path: string): Snapshot | undefined {
-    if (this.#problems.has(path)) throw this.#problems.get(path)
-    return this.#found.get(path)
+    if (this.#errors.has(path)) throw this.#errors.get(path)
+    return this.#snapshots.get(path)
   }
 
   async #readConsistently(signal: AbortSignal): Promise<void> {
-    const paths = [...this.#found.keys()]
+    const paths = [...this.#snapshots.keys()]
     try {
       const combinedSignal = AbortSignal.any([signal, AbortSignal.timeout(CONSISTENT_READ_MS_MAX)])
       for await (const views of this.#source.followTogether(paths, { quorum: true, signal: combinedSignal })) {
         if ([...views.values()].some(({ isPartial }) => isPartial)) continue
-        for (const [path, view] of views) this.#found.set(path, snapshotOf(path, view))
+        for (const [path, view] of views) this.#snapshots.set(path, snapshotOf(path, view))
         return
       }
       combinedSignal.throwIfAborted()
     } catch (error) {
-      if (!(error instanceof NoStreams)) for (const path of paths) this.#problems.set(path, error)
+      if (!(error instanceof NoStreams)) for (const path of paths) this.#errors.set(path, error)
     }
   }
 }

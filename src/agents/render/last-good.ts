@@ -21,7 +21,7 @@ export class LastGoodKeys {
   /** Incremented to cancel delayed cache writes, when their keys have turned out to be bad. */
   #generation = 0
   /** Keyed by `nameOf(consumer, paths)`, like the next two sets. */
-  readonly #kept = new Map<string, readonly Snapshot[]>()
+  readonly #lastGood = new Map<string, readonly Snapshot[]>()
   /** The consumers that have received their keys from the store at least once. */
   readonly #readFromStore = new Set<string>()
   readonly #usingFallback = new Set<string>()
@@ -50,12 +50,12 @@ export class LastGoodKeys {
   /** Like `snapshotsOf`, but falls back to the last good keys. */
   read(consumer: string, keys: KeySource, paths: readonly string[]): readonly Snapshot[] | undefined {
     const name = nameOf(consumer, paths)
-    const good = this.#kept.get(name) ?? this.#cache?.get<readonly Snapshot[]>(name)
+    const good = this.#lastGood.get(name) ?? this.#cache?.get<readonly Snapshot[]>(name)
     const cached = this.#readFromStore.has(name) ? undefined : good
-    let now: readonly Snapshot[] | undefined
+    let current: readonly Snapshot[] | undefined
     try {
-      now = snapshotsOf(keys, paths)
-      if (now === undefined && (cached === undefined || this.#inGracePeriod)) return undefined
+      current = snapshotsOf(keys, paths)
+      if (current === undefined && (cached === undefined || this.#inGracePeriod)) return undefined
     } catch (error) {
       // Otherwise the next start during an outage would get keys to which the store has denied access.
       if (isForbidden(error)) this.#cache?.set(name, undefined)
@@ -63,13 +63,13 @@ export class LastGoodKeys {
       if (!this.#usingFallback.has(name)) this.#log.warn({ reason: messageOf(error) }, 'cannot read the keys')
     }
     this.#usingFallback.add(name)
-    if (now === undefined) {
-      this.#cache?.logUse()
+    if (current === undefined) {
+      this.#cache?.logFallbackOnce()
       return cached
     }
     this.#readFromStore.add(name)
-    const chosen = now.map((snapshot, at) => this.#choose(paths[at] as string, snapshot, good?.[at]))
-    if (chosen.every((snapshot, at) => snapshot === now[at])) this.#usingFallback.delete(name)
+    const chosen = current.map((snapshot, at) => this.#choose(paths[at] as string, snapshot, good?.[at]))
+    if (chosen.every((snapshot, at) => snapshot === current[at])) this.#usingFallback.delete(name)
     return chosen
   }
 
@@ -77,22 +77,22 @@ export class LastGoodKeys {
    * Records keys that have worked. @param trialMs They replace the cached keys only after this time, because they may still crash the
    * program, and the agent with it.
    */
-  keep(consumer: string, paths: readonly string[], snapshots: readonly Snapshot[], trialMs = 0): void {
+  recordGood(consumer: string, paths: readonly string[], snapshots: readonly Snapshot[], trialMs = 0): void {
     const name = nameOf(consumer, paths)
     const cache = this.#cache
-    this.#kept.set(name, snapshots)
+    this.#lastGood.set(name, snapshots)
     if (cache === undefined || !this.#readFromStore.has(name) || !this.#isTrusted) return
     const generation = this.#generation
     if (trialMs === 0 || cache.get(name) === undefined) cache.set(name, snapshots)
     else setTimeout(() => generation === this.#generation && cache.set(name, snapshots), trialMs).unref()
   }
 
-  /** While the keys in use are on trial, the cache keeps the previous ones. */
-  trust(isGood: boolean): void {
-    if (isGood === this.#isTrusted) return
-    this.#isTrusted = isGood
+  /** Pass false while a rollout is trying unconfirmed keys. The cache then keeps the previous ones. */
+  setTrusted(isTrusted: boolean): void {
+    if (isTrusted === this.#isTrusted) return
+    this.#isTrusted = isTrusted
     this.discardPending()
-    for (const [name, snapshots] of isGood ? this.#kept : [])
+    for (const [name, snapshots] of isTrusted ? this.#lastGood : [])
       if (this.#readFromStore.has(name)) this.#cache?.set(name, snapshots)
   }
 
@@ -106,12 +106,12 @@ export class LastGoodKeys {
     this.#usingFallback.clear()
   }
 
-  #choose(path: string, now: Snapshot, good: Snapshot | undefined): Snapshot {
-    const isGone = now.missing || (path === '/' && now.values.size === 0)
+  #choose(path: string, current: Snapshot, good: Snapshot | undefined): Snapshot {
+    const isGone = current.missing || (path === '/' && current.values.size === 0)
     if (!isGone) this.#lostPaths.delete(path)
-    if (!isGone || good === undefined || good.values.size === 0) return now
+    if (!isGone || good === undefined || good.values.size === 0) return current
     if (this.#lostPaths.has(path)) return good
-    if (now.isReread !== true && now.index >= good.index) return now
+    if (current.isReread !== true && current.index >= good.index) return current
     this.#lostPaths.add(path)
     this.#log.warn(
       { path },

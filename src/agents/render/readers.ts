@@ -26,15 +26,15 @@ export function readersOf({ reload, checkCommand }: TemplateResource, settings: 
 /** Keeps the order of the items, both within each group and among the groups. */
 export function groupByReaders<Item>(items: readonly Item[], readers: (item: Item) => readonly string[]): Item[][] {
   /** A union-find forest: each position points to an earlier one in the same group, and the first points to itself. */
-  const earlier = items.map((_, at) => at)
-  const firstOf = (at: number): number => (earlier[at] === at ? at : firstOf(earlier[at] as number))
-  const firstWith = new Map<string, number>()
+  const parents = items.map((_, at) => at)
+  const rootOf = (at: number): number => (parents[at] === at ? at : rootOf(parents[at] as number))
+  const rootByReader = new Map<string, number>()
   for (const [at, item] of items.entries()) {
     for (const reader of readers(item)) {
-      const both = [firstOf(at), firstOf(firstWith.get(reader) ?? at)]
-      earlier[Math.max(...both)] = Math.min(...both)
-      firstWith.set(reader, Math.min(...both))
+      const both = [rootOf(at), rootOf(rootByReader.get(reader) ?? at)]
+      parents[Math.max(...both)] = Math.min(...both)
+      rootByReader.set(reader, Math.min(...both))
     }
   }
-  return [...Map.groupBy(items, (_, at) => firstOf(at)).values()]
+  return [...Map.groupBy(items, (_, at) => rootOf(at)).values()]
 }

@@ -21,10 +21,10 @@ export interface ReloadPorts {
 }
 
 /** Runs `reload_cmd`. @returns its output. @throws RenderError if it fails, which may be the new file's fault. */
-export async function runReload(command: string, commandMs: number, signal: AbortSignal): Promise<string> {
-  const { ok, how, output } = await runCommand(command, commandMs, signal)
+export async function runReload(command: string, timeoutMs: number, signal: AbortSignal): Promise<string> {
+  const { ok, exitDescription, output } = await runCommand(command, timeoutMs, signal)
   if (ok) return output
-  throw reloadError(`reload_cmd ${how}${output === '' ? '' : `: ${output}`}`)
+  throw reloadError(`reload_cmd ${exitDescription}${output === '' ? '' : `: ${output}`}`)
 }
 
 /**
@@ -39,14 +39,14 @@ export async function signalReaders(
   signalled = new Map<string, boolean>(),
 ): Promise<boolean> {
   const { pidFile, container, signal = SIGNAL_DEFAULT } = rule
-  const once = async (recipient: string, send: () => Promise<unknown>): Promise<boolean> => {
+  const signalOnce = async (recipient: string, send: () => Promise<unknown>): Promise<boolean> => {
     if (!signalled.has(recipient)) signalled.set(recipient, (await send()) !== false)
     return signalled.get(recipient) === true
   }
-  if (pidFile !== undefined) await once(`file ${pidFile} ${signal}`, () => signalPid(pidFile, signal))
+  if (pidFile !== undefined) await signalOnce(`file ${pidFile} ${signal}`, () => signalPid(pidFile, signal))
   if (container !== undefined) {
     try {
-      await once(`container ${container} ${signal}`, () => signalContainer(ports.env, container, signal))
+      await signalOnce(`container ${container} ${signal}`, () => signalContainer(ports.env, container, signal))
     } catch (error) {
       throw reloadError(`cannot signal the container ${container}: ${messageOf(error)}`, error)
     }
@@ -54,13 +54,13 @@ export async function signalReaders(
   const { notifyChild } = ports
   if (notifyChild === undefined || !targetsChild(rule)) return pidFile !== undefined || container !== undefined
   try {
-    return await once(`child ${rule.signal}`, () => notifyChild(rule.signal))
+    return await signalOnce(`child ${rule.signal}`, () => notifyChild(rule.signal))
   } catch (error) {
     throw reloadError(`cannot signal the command: ${messageOf(error)}`, error)
   }
 }
 
-/** Whether a rule applies to the COMMAND of `muster render`, if there is one. */
+/** Whether a rule applies to the child process: the COMMAND of `muster render … -- COMMAND`, if there is one. */
 export function targetsChild({ command, signal, pidFile, container }: ReloadRule): boolean {
   return pidFile === undefined && container === undefined && (command === undefined || signal !== undefined)
 }

@@ -1,5 +1,6 @@
 /**
- * Renders one template with one view of the keys.
+ * Renders one template with one view of the keys. Shape keys, the hidden keys that record the lists, order and types of a document, are
+ * visible only to the function `document`.
  *
  * It builds the table of template functions, and runs the template again after DNS lookups. It accesses neither the destination file nor
  * the store.

@@ -4,14 +4,14 @@
  * It applies defaults, and decides which problems are warnings and which are errors. `fields.ts` checks the types.
  */
 import { join } from 'node:path'
-import { dependsOnGroup } from '../../platform/replace-file.ts'
+import { isReadableOnlyByGroup } from '../../platform/replace-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import type { DebounceWait } from './duration.ts'
 import { configError, fieldOf, TomlFields } from './fields.ts'
 import { cleanPath } from './functions/glob.ts'
 import { groupId, userId } from './owners.ts'
 
-const COMMAND_MS_DEFAULT = 60_000
+const COMMAND_TIMEOUT_MS_DEFAULT = 60_000
 export const WAIT_DEFAULT: DebounceWait = { minMs: 20, maxMs: 1_000 }
 
 /** The ways to notify a program of a new file. If several are set, they are used in this order. */
@@ -45,11 +45,11 @@ export interface TemplateResource {
   /** Keep the previous file as `dest.bak`. */
   readonly backup: boolean
   /** Make the folder of `dest` if it is missing. */
-  readonly makesFolder: boolean
+  readonly createsDestDirs: boolean
   /** If true, a missing key is an error and the file stays unchanged. Otherwise the key counts as empty. */
   readonly errorOnMissingKey: boolean
   /** The timeout of each command. */
-  readonly commandMs: number
+  readonly commandTimeoutMs: number
   /** One message for each setting that has no effect. */
   readonly warnings: readonly string[]
 }
@@ -89,11 +89,11 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
     name,
     src: join(defaults.directory, 'templates', fields.required('src')),
     dest: fields.required('dest'),
-    keys: fields.texts('keys').map((key) => cleanPath(`/${prefix}/${key}`)),
+    keys: fields.textList('keys').map((key) => cleanPath(`/${prefix}/${key}`)),
     prefix,
     mode: fields.mode('mode'),
-    uid: fields.number('uid') ?? user,
-    gid: fields.number('gid') ?? group,
+    uid: fields.ownerId('uid') ?? user,
+    gid: fields.ownerId('gid') ?? group,
     checkCommand: fields.text('check_cmd'),
     reload: {
       command: fields.text('reload_cmd'),
@@ -101,11 +101,11 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
       pidFile: fields.text('reload_pid_file'),
       container: fields.text('reload_container'),
     },
-    wait: fields.wait('wait') ?? defaults.wait ?? WAIT_DEFAULT,
-    backup: fields.switch('backup') ?? false,
-    makesFolder: fields.switch('create_dest_dirs') ?? false,
-    errorOnMissingKey: fields.switch('error_on_missing_key') ?? true,
-    commandMs: fields.duration('command_timeout') ?? COMMAND_MS_DEFAULT,
+    wait: fields.debounceWait('wait') ?? defaults.wait ?? WAIT_DEFAULT,
+    backup: fields.boolean('backup') ?? false,
+    createsDestDirs: fields.boolean('create_dest_dirs') ?? false,
+    errorOnMissingKey: fields.boolean('error_on_missing_key') ?? true,
+    commandTimeoutMs: fields.duration('command_timeout') ?? COMMAND_TIMEOUT_MS_DEFAULT,
   }
   const { signal, pidFile, container } = resource.reload
   if (signal !== undefined && pidFile === undefined && container === undefined && !defaults.hasCommand) {
@@ -115,7 +115,7 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
   // An unknown field is an error, because it may be a misspelt `check_cmd` or `mode`.
   const [unknown] = fields.unknownFields()
   if (unknown !== undefined) throw configError(name, `unknown field ${unknown}: correct or remove it`)
-  if (fields.text('group') !== undefined && resource.gid === undefined && dependsOnGroup(resource.mode ?? 0))
+  if (fields.text('group') !== undefined && resource.gid === undefined && isReadableOnlyByGroup(resource.mode ?? 0))
     throw configError(name, 'its group does not exist on this machine, so mode would let another group read the file')
   return { ...resource, warnings }
 }

@@ -40,21 +40,21 @@ export function readConfdSettings(file: string, env: Readonly<Record<string, str
     confdir: fields.text('confdir'),
     /** Seconds. */
     interval,
-    nodes: fields.texts('nodes'),
-    noop: fields.switch('noop'),
+    nodes: fields.textList('nodes'),
+    noop: fields.boolean('noop'),
     prefix: fields.text('prefix'),
     scheme: fields.text('scheme'),
     srvDomain: fields.text('srv_domain'),
     srvRecord: fields.text('srv_record'),
-    syncOnly: fields.switch('sync-only'),
-    watch: fields.switch('watch'),
+    syncOnly: fields.boolean('sync-only'),
+    watch: fields.boolean('watch'),
     logLevel: fields.text('log-level'),
     username: fields.text('username'),
     password: fields.text('password'),
     clientCaKeys: orVariable('client_cakeys'),
     clientCert: orVariable('client_cert'),
     clientKey: orVariable('client_key'),
-    clientInsecure: fields.switch('client_insecure'),
+    clientInsecure: fields.boolean('client_insecure'),
   }
   return { ...settings, unknown: fields.unknownFields() }
 }

@@ -11,7 +11,7 @@ export interface CommandResult {
   /** The command exited with status 0 before the timeout. */
   readonly ok: boolean
   /** Describes how the command ended, for messages. */
-  readonly how: string
+  readonly exitDescription: string
   /** The end of standard output and standard error. */
   readonly output: string
 }
@@ -20,7 +20,7 @@ export interface CommandResult {
  * Runs `sh -c`. Never rejects.
  *
  * @param timeoutMs After this time the command and its children are killed.
- * @param name The name under which stuck runs are counted. Pass one if the command's text differs between runs.
+ * @param name The name under which runs that cannot be killed are counted. Pass one if the command's text differs between runs.
  */
 export async function runCommand(
   command: string,
@@ -35,11 +35,11 @@ export async function runCommand(
   signal?.addEventListener('abort', interrupt, { once: true })
   if (signal?.aborted === true) interrupt()
   const options = { signal: kill.signal, name, variables, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: true }
-  const { end, output } = await runShell(command, options)
+  const { outcome, output } = await runShell(command, options)
   clearTimeout(timer)
   signal?.removeEventListener('abort', interrupt)
-  const ok = end.kind === 'exited' && end.code === 0 && !kill.signal.aborted
-  return { ok, how: describeExit(end, kill.signal.reason), output }
+  const ok = outcome.kind === 'exited' && outcome.code === 0 && !kill.signal.aborted
+  return { ok, exitDescription: describeExit(outcome, kill.signal.reason), output }
 }
 
 function describeExit(end: ShellOutcome, whyKilled: string | undefined): string {
@@ -51,6 +51,6 @@ function describeExit(end: ShellOutcome, whyKilled: string | undefined): string 
     case 'stuck':
       return `${whyKilled}, and cannot be killed: it runs on`
     case 'exited':
-      return whyKilled ?? (end.by === null ? `ended with status ${end.code}` : `was ended by ${end.by}`)
+      return whyKilled ?? (end.exitSignal === null ? `ended with status ${end.code}` : `was ended by ${end.exitSignal}`)
   }
 }

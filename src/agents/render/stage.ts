@@ -9,17 +9,17 @@ import { lstat, mkdir, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import process from 'node:process'
 import { messageOf } from '../../platform/coded-error.ts'
-import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
+import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import {
   DraftFile,
   type FilePermissions,
-  ifMissing,
   isUntrustedFile,
   MODE_BITS,
   MODE_PRIVATE,
   NotSyncedError,
   replaceFile,
-  targetOf,
+  resolveSymlinkTarget,
+  undefinedIfMissing,
 } from '../../platform/replace-file.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
 import { RenderError } from './errors.ts'
@@ -34,7 +34,7 @@ export interface FileRule {
   readonly gid: number | undefined
   readonly backup: boolean
   /** Create missing parent folders. */
-  readonly makesFolder?: boolean
+  readonly createsDestDirs?: boolean
   /** Without a `mode`, a new file is accessible only to its owner. */
   readonly isPrivate?: boolean
   /** The staged file stays private, and gets its mode only when it replaces the destination. */
@@ -45,9 +45,9 @@ export interface FileRule {
 export interface StagedFile {
   readonly path: string
   /** The existing file has the same bytes and mode, and the same owner if the owner can be set. */
-  readonly same: boolean
+  readonly isUnchanged: boolean
   /** Why the owner that the resource specifies could not be set. Undefined on success. */
-  readonly disowned: string | undefined
+  readonly chownError: string | undefined
   /**
    * Replaces the destination. @returns the reason if the file was replaced but may not survive a power failure.
    * @throws RenderError if the file was not replaced.
@@ -65,7 +65,7 @@ interface ExistingFile extends FilePermissions {
 export async function stageFile(rule: FileRule, text: string | Buffer): Promise<StagedFile> {
   const suffix = randomBytes(6).toString('hex')
   try {
-    refusePlugNPlay()
+    assertNotYarnPnp()
     return await stage(rule, typeof text === 'string' ? Buffer.from(text) : text, suffix)
   } catch (error) {
     // Remove the random suffix, so that the same problem always has the same message.
@@ -91,7 +91,7 @@ export async function stageRollbackCopy(dest: string): Promise<StagedFile | unde
 /** Rolls back a file that did not exist before. @throws RenderError */
 export async function removeFile(dest: string): Promise<void> {
   try {
-    await rm(await targetOf(dest), { force: true })
+    await rm(await resolveSymlinkTarget(dest), { force: true })
   } catch (error) {
     throw new RenderError('MUSTER_RENDER_WRITE', `cannot remove ${dest}: ${messageOf(error)}`, error)
   }
@@ -101,8 +101,8 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   // Another user's file could expose the text through its owner, its mode or its link target.
   if ((await isUntrustedFile(rule.dest)) && (await lstat(rule.dest)).uid !== rule.uid)
     throw new Error('it belongs to another user, in a folder where anybody may create files: remove it, or set owner')
-  const dest = await targetOf(rule.dest)
-  if (rule.makesFolder === true) await mkdir(dirname(dest), { recursive: true })
+  const dest = await resolveSymlinkTarget(rule.dest)
+  if (rule.createsDestDirs === true) await mkdir(dirname(dest), { recursive: true })
   const existing = await readExisting(dest)
   const mode = rule.mode ?? existing?.mode
   const uid = rule.uid ?? existing?.uid ?? process.geteuid?.() ?? 0
@@ -117,14 +117,14 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   try {
     if (rule.isRollbackCopy === true) await draft.file.chmod(MODE_PRIVATE)
     await draft.file.writeFile(bytes)
-    // `seal` restores the mode. For a rollback copy, `commit` does that later.
+    // `finishWriting` restores the mode. For a rollback copy, `commit` does that later.
     await (rule.isRollbackCopy === true ? draft.file.sync() : draft.finishWriting())
   } catch (error) {
     await discard()
     throw error
   }
   const isOwned = draft.chownFailure !== undefined || (existing?.uid === uid && existing.gid === gid)
-  const same = existing?.bytes.equals(bytes) === true && existing.mode === mode && isOwned
+  const isUnchanged = existing?.bytes.equals(bytes) === true && existing.mode === mode && isOwned
   const specifiesOwner = rule.uid !== undefined || rule.gid !== undefined
   const replace = async (): Promise<string | undefined> => {
     try {
@@ -139,7 +139,13 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
       throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${messageOf(error)}`, error)
     }
   }
-  return { path: draft.path, same, disowned: specifiesOwner ? draft.chownFailure : undefined, replace, discard }
+  return {
+    path: draft.path,
+    isUnchanged,
+    chownError: specifiesOwner ? draft.chownFailure : undefined,
+    replace,
+    discard,
+  }
 }
 
 /** The size limit for the file that is replaced. It is more than a template can write. */
@@ -150,7 +156,7 @@ async function readExisting(dest: string): Promise<ExistingFile | undefined> {
     const { mode, uid, gid } = await stat(dest)
     return { bytes: await readBytesAsync(dest, EXISTING_BYTES_MAX), mode: mode & MODE_BITS, uid, gid }
   } catch (error) {
-    return ifMissing(error)
+    return undefinedIfMissing(error)
   }
 }
 

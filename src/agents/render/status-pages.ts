@@ -1,6 +1,6 @@
 /** The pages that the render agent serves through `../status-server.ts`. */
 
-import type { Metric, StatusPages } from '../status-server.ts'
+import type { StatusMetric, StatusPages } from '../status-server.ts'
 import { indentedJson } from '../status-server.ts'
 import type { StoreHealth } from '../store-health.ts'
 import type { RenderAgent } from './agent.ts'
@@ -31,7 +31,11 @@ export function renderPages(agent: RenderAgent, store: StoreHealth): StatusPages
       ],
       ['broken', 'Template resources that cannot be read.', agent.broken.length],
       ...TEMPLATE_METRICS.map(
-        ([name, help, of]): Metric => [name, help, agent.jobs.map((job) => [{ template: job.resource.name }, of(job)])],
+        ([name, help, readValue]): StatusMetric => [
+          name,
+          help,
+          agent.jobs.map((job) => [{ template: job.resource.name }, readValue(job)]),
+        ],
       ),
     ],
   }
@@ -42,12 +46,12 @@ function statusOf(agent: RenderAgent, store: StoreHealth): object {
   const { reachable, sinceMs, error } = store.state
   return {
     store: { reachable: reachable ?? null, since: timeOf(sinceMs), error: error ?? null, resyncs: agent.resyncs },
-    templates: agent.jobs.map((job) => templateOf(job, agent.seenIndex(job.resource))),
+    templates: agent.jobs.map((job) => templateStatusOf(job, agent.seenIndex(job.resource))),
     broken: agent.broken.map(({ name, error }) => ({ name, code: error.code, message: error.message })),
   }
 }
 
-function templateOf({ resource, state, pending }: TemplateJob, seenIndex: number | undefined): object {
+function templateStatusOf({ resource, state, pending }: TemplateJob, seenIndex: number | undefined): object {
   return {
     name: resource.name,
     src: resource.src,
@@ -57,7 +61,7 @@ function templateOf({ resource, state, pending }: TemplateJob, seenIndex: number
     pending,
     lastSuccess: timeOf(state.lastSuccessMs),
     lastError: state.error === undefined ? null : { ...withoutOutput(state.error), at: timeOf(state.lastErrorMs) },
-    owesReload: state.owesReload,
+    owesReload: state.isReloadPending,
     renders: state.renders,
     replaced: state.replaced,
     reloads: state.reloads,

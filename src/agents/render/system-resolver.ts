@@ -9,7 +9,7 @@ import type { NameResolver } from './functions/host.ts'
 /** Behaves like Go's resolver: addresses follow the system's own rules, and SRV targets end with a dot. */
 export const SYSTEM_RESOLVER: NameResolver = {
   async addresses(host) {
-    return (await dnsCache.lookUp(host)).map(({ address }) => address)
+    return (await dnsCache.resolveUncached(host)).map(({ address }) => address)
   },
   async services(name) {
     const records = await resolveSrv(name)

@@ -48,7 +48,7 @@ export interface JobState {
   reloads: number
   failures: number
   /** The file was replaced, and its reload is still pending. */
-  owesReload: boolean
+  isReloadPending: boolean
 }
 
 const INITIAL_STATE: Readonly<JobState> = {
@@ -60,7 +60,7 @@ const INITIAL_STATE: Readonly<JobState> = {
   replaced: 0,
   reloads: 0,
   failures: 0,
-  owesReload: false,
+  isReloadPending: false,
 }
 
 export interface FailureDetails {
@@ -97,17 +97,17 @@ export class TemplateJob {
     const { resource } = this
     const { noop, hasLogin, log } = this.#settings
     const staged = await stageFile(
-      { ...resource, makesFolder: resource.makesFolder && !noop, isPrivate: hasLogin },
+      { ...resource, createsDestDirs: resource.createsDestDirs && !noop, isPrivate: hasLogin },
       text,
     )
     const fields = { template: resource.name, dest: resource.dest, staged: staged.path }
-    if (noop) log.info(fields, staged.same ? 'in sync' : 'would be replaced (noop)')
+    if (noop) log.info(fields, staged.isUnchanged ? 'in sync' : 'would be replaced (noop)')
     else this.#logOwnerError(staged)
     return staged
   }
 
   /** Records that the file reflects these keys, and has been reloaded. */
-  succeeded(snapshots: readonly Snapshot[]): void {
+  recordSuccess(snapshots: readonly Snapshot[]): void {
     const { state, resource } = this
     const index = Math.max(0, ...snapshots.map((one) => one.index))
     state.lastIndex = index
@@ -118,7 +118,7 @@ export class TemplateJob {
     this.#failedWith = undefined
   }
 
-  failed(error: unknown, { snapshots, fileState, culprit }: FailureDetails): void {
+  recordFailure(error: unknown, { snapshots, fileState, culprit }: FailureDetails): void {
     const { state, resource } = this
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unexpected'
     const message = `${culprit === undefined ? '' : `it belongs with ${culprit.resource.name}: `}${messageOf(error)}`
@@ -126,10 +126,10 @@ export class TemplateJob {
     state.lastErrorMs = Date.now()
     // Log an error only when it changes. One retry a minute would fill the log.
     if (state.error?.message !== message) {
-      const rest = code === 'unexpected' && error instanceof Error ? { stack: error.stack } : {}
+      const stackField = code === 'unexpected' && error instanceof Error ? { stack: error.stack } : {}
       const outcome = fileState ?? (existsSync(resource.dest) ? 'the last good file stays' : 'there is no file yet')
       this.#settings.log.error(
-        { template: resource.name, dest: resource.dest, code, ...rest },
+        { template: resource.name, dest: resource.dest, code, ...stackField },
         `${outcome}: ${message}`,
       )
     }
@@ -138,16 +138,16 @@ export class TemplateJob {
   }
 
   /** Whether its last attempt failed with the same keys and values. */
-  failedWith(snapshots: readonly Snapshot[]): boolean {
+  lastFailedWith(snapshots: readonly Snapshot[]): boolean {
     return this.#failedWith !== undefined && haveSameValues(this.#failedWith, snapshots)
   }
 
   /** Logs the error only once: the agent cannot fix it, and the file's contents are correct. */
-  #logOwnerError({ disowned }: StagedFile): void {
+  #logOwnerError({ chownError }: StagedFile): void {
     const { name, dest } = this.resource
-    if (disowned !== undefined && disowned !== this.#loggedOwnerError)
-      this.#settings.log.warn({ template: name, dest }, `cannot set the owner of the file: ${disowned}`)
-    this.#loggedOwnerError = disowned
+    if (chownError !== undefined && chownError !== this.#loggedOwnerError)
+      this.#settings.log.warn({ template: name, dest }, `cannot set the owner of the file: ${chownError}`)
+    this.#loggedOwnerError = chownError
   }
 
   /** @param snapshots One for each key of the resource. @throws RenderError; template errors. */
@@ -157,7 +157,7 @@ export class TemplateJob {
       if (!missing || !resource.errorOnMissingKey) return
       throw new RenderError('MUSTER_RENDER_KEY_MISSING', `${resource.keys[at]} does not exist`)
     })
-    const template = await this.#template()
+    const template = await this.#loadTemplate()
     const values = new Map<string, string>()
     for (const snapshot of snapshots) {
       for (const [key, value] of snapshot.values) values.set(withoutPrefix(key, resource.prefix), value)
@@ -174,7 +174,7 @@ export class TemplateJob {
 
   /**
    * Freezes the template's clock while its keys are unchanged. Otherwise a timestamp would make the file look new, which would restart all
-   * participants of a group, or retry a file that crashes the program for ever.
+   * instances in a rollout group, or retry a file that crashes the program for ever.
    */
   #clockFor(snapshots: readonly Snapshot[]): () => number {
     const { host, isInGroup, goodFiles } = this.#settings
@@ -186,7 +186,7 @@ export class TemplateJob {
   }
 
   /** Reads the template each time, so that a fix takes effect at the next attempt. It is parsed only if it has changed. */
-  async #template(): Promise<ParsedTemplate> {
+  async #loadTemplate(): Promise<ParsedTemplate> {
     const { src } = this.resource
     let source: string
     try {

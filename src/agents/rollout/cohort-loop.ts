@@ -1,5 +1,6 @@
 /**
- * Follows the keys of a group, and calls a reconcile function when they change and at regular intervals.
+ * Follows the keys of a rollout group, and calls a reconcile function when they change and at regular intervals. A cohort consists of the
+ * participants (agents) of a group that follow the same paths.
  *
  * No failure ends the loop. A failed transaction condition only means that another participant wrote first.
  */
@@ -21,42 +22,42 @@ const RETRY_MS_MAX = 10_000
 export class CohortLoop {
   readonly #options: ParticipantOptions
   readonly #directory: string
-  readonly #alarm = new Sleeper()
+  readonly #sleeper = new Sleeper()
   readonly #views = new Map<string, View>()
   #cohorts: readonly Cohort[] | undefined
-  #problem = ''
+  #lastLoggedError = ''
 
   constructor(options: ParticipantOptions, directory: string) {
     this.#options = options
     this.#directory = directory
   }
 
-  poke(): void {
-    this.#alarm.wake()
+  wake(): void {
+    this.#sleeper.wake()
   }
 
   /** Runs until the signal aborts. Never rejects. @param reconcile Receives this cohort and the group's other cohorts. */
   async run(
     paths: readonly string[],
-    reconcile: (cohort: Cohort, others: readonly Cohort[]) => Promise<void>,
+    reconcile: (cohort: Cohort, otherCohorts: readonly Cohort[]) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    signal.addEventListener('abort', () => this.poke(), { once: true })
+    signal.addEventListener('abort', () => this.wake(), { once: true })
     const following = this.#follow(paths, signal)
     while (!signal.aborted) {
       const beganMs = performance.now()
-      const [cohort, ...others] = this.#read()
-      const reconciling = cohort && reconcile(cohort, others)
+      const [cohort, ...otherCohorts] = this.#read()
+      const reconciling = cohort && reconcile(cohort, otherCohorts)
       // This measures CPU time only: `reconcile` runs synchronously up to its first request.
       const busyMs = performance.now() - beganMs
       try {
         await reconciling
-        if (cohort !== undefined) this.#problem = ''
+        if (cohort !== undefined) this.#lastLoggedError = ''
       } catch (error) {
         if (!signal.aborted) this.#logError(error)
       }
       await pause(Math.min(PAUSE_MS.max, PAUSE_MS.min + PAUSE_MS.factor * busyMs), signal)
-      await this.#alarm.sleepUntil(performance.now() + Math.min(PAUSE_MS.max, this.#options.ttlSeconds * 200))
+      await this.#sleeper.sleepUntil(performance.now() + Math.min(PAUSE_MS.max, this.#options.ttlSeconds * 200))
     }
     await following
   }
@@ -78,7 +79,7 @@ export class CohortLoop {
         for await (const views of streams.followTogether(paths, { quorum: true, signal })) {
           for (const [path, view] of views) this.#views.set(path, view)
           this.#cohorts = undefined
-          this.poke()
+          this.wake()
         }
       } catch (error) {
         if (!signal.aborted) this.#logError(error)
@@ -96,7 +97,7 @@ export class CohortLoop {
     if (error instanceof NoStreams) problem = '--group needs the /muster/v1 API, which these endpoints do not serve'
     if (error instanceof ApiError && error.status === 401)
       problem = `the user has to read and write ${describePermissions(group)}`
-    if (problem !== this.#problem) log.error({ group }, `cannot take part in the group: ${problem}`)
-    this.#problem = problem
+    if (problem !== this.#lastLoggedError) log.error({ group }, `cannot take part in the group: ${problem}`)
+    this.#lastLoggedError = problem
   }
 }

@@ -1,5 +1,7 @@
 /**
- * The coordinator of a cohort: the one participant that reads all reports, starts rounds and assigns update slots.
+ * The coordinator of a cohort, which consists of the participants (agents) of a rollout group that follow the same paths. It is the one
+ * participant that reads all reports, starts rounds and assigns update slots. A round is one attempt to bring a version of the
+ * configuration to all participants.
  *
  * It keeps no state that the next coordinator needs. The decisions are in `src/rollout/decide.ts`.
  */
@@ -8,7 +10,7 @@ import { ErrorCode } from '../../api.ts'
 import { ApiError, isStoreFull } from '../../client/errors.ts'
 import type { TxnChange } from '../../client/keys/changes.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
-import { indexOf } from '../../client/watch/watch.ts'
+import { eventIndexOf } from '../../client/watch/watch.ts'
 import { parentOf } from '../../document/node.ts'
 import { isShapeKey } from '../../document/shape.ts'
 import {
@@ -36,25 +38,28 @@ import {
 import {
   type ChangeInfo,
   type Cohort,
+  cohortKeysOf,
   isConfirmed,
-  keysOf,
   RECORD_TTL_SECONDS,
   type RolloutState,
-  SEEN,
+  SEEN_SENTINEL,
   type Version,
 } from '../../rollout/records.ts'
 import { settingsToWrites, type VersionSettings } from '../../rollout/settings.ts'
 import { CohortLoop } from './cohort-loop.ts'
 import { isChangeStored } from './freshness.ts'
 import type { NewestVersion, ParticipantOptions } from './ports.ts'
-import { readValues, VersionReader } from './version-reader.ts'
+import { readStoredVersions, VersionReader } from './version-reader.ts'
 
 /** Two versions must fit into one transaction. A larger version stops its rollout. */
 const SETTINGS_BYTES_MAX = 2 * 1024 * 1024
 const PARTS_MAX = 4096
 /** How long a new round waits for participants that are starting. After that they get a slot when they are ready. */
 const STARTUP_GRACE_MS = 5_000
-/** `seen` is padded to a fixed length, so that a full store accepts every new value. */
+/**
+ * The key `seen` holds the store index up to which the coordinator has read the configuration. It is padded to a fixed length, so that a
+ * full store accepts every new value.
+ */
 const SEEN_CHARS = 16
 const RENEW_MS = 3_600_000
 /** The longest that a rollout waits for the author and the note of a change. */
@@ -64,7 +69,7 @@ const TOO_LARGE = `the keys take more than ${SETTINGS_BYTES_MAX} bytes; follow f
 export class Coordinator {
   readonly #options: ParticipantOptions
   readonly #directory: string
-  readonly #good: () => VersionSettings | undefined
+  readonly #lastGood: () => VersionSettings | undefined
   readonly #loop: CohortLoop
   readonly #shutdown = new AbortController()
   readonly #scope: CohortScope
@@ -74,13 +79,13 @@ export class Coordinator {
   #lastRound = { round: 0, atMs: Number.NEGATIVE_INFINITY }
   #renewAtMs = 0
   /** The round of the last sweep, and the versions whose settings it kept. */
-  #swept = ''
+  #lastSweepId = ''
 
-  /** @param good Returns the last good settings of this participant. */
-  constructor(options: ParticipantOptions, directory: string, good: () => VersionSettings | undefined) {
+  /** @param getLastGood Returns the last good settings of this participant. */
+  constructor(options: ParticipantOptions, directory: string, getLastGood: () => VersionSettings | undefined) {
     this.#options = options
     this.#directory = directory
-    this.#good = good
+    this.#lastGood = getLastGood
     this.#loop = new CohortLoop(options, directory)
     this.#scope = { directory, paths: options.paths, live: options.live }
     this.#versions = new VersionReader(options.client, this.#shutdown.signal)
@@ -91,8 +96,8 @@ export class Coordinator {
     )
   }
 
-  poke(): void {
-    this.#loop.poke()
+  wake(): void {
+    this.#loop.wake()
   }
 
   close(): Promise<void> {
@@ -110,21 +115,21 @@ export class Coordinator {
         return await this.#beginRound(cohort, others, desired)
       if (state === undefined || (await this.#advance(cohort, state, others))) return
     } catch (error) {
-      if (error instanceof ApiError && isStoreFull(error)) await this.#writeSeen(cohort, SEEN.full)
+      if (error instanceof ApiError && isStoreFull(error)) await this.#writeSeen(cohort, SEEN_SENTINEL.full)
       throw error
     }
-    if (isBehind) await this.#writeSeen(cohort, SEEN.behind)
+    if (isBehind) await this.#writeSeen(cohort, SEEN_SENTINEL.behind)
     else if (desired?.settings.id === state.target.id) await this.#writeSeen(cohort, desired.index)
     await this.#sweep(cohort, state)
   }
 
   /** @returns whether there was anything to do. */
   async #advance(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): Promise<boolean> {
-    const { client, share } = this.#options
-    const target = others.some(refusalIn) ? await this.#versions.settings(cohort, state.target.id) : undefined
-    const refusals = target && refusalsOf(target, this.#scope, await this.#versions.results([cohort, ...others]))
+    const { client, batchFraction } = this.#options
+    const target = others.some(refusalIn) ? await this.#versions.readSettings(cohort, state.target.id) : undefined
+    const refusals = target && refusalsOf(target, this.#scope, await this.#versions.readResults([cohort, ...others]))
     const inherited = refusals?.find((refusal) => refusal.lane !== undefined)
-    const txn = coordinatorStep(cohort, share, {
+    const txn = coordinatorStep(cohort, batchFraction, {
       others,
       inherited,
       inGracePeriod: performance.now() < this.#lastRound.atMs + STARTUP_GRACE_MS,
@@ -134,9 +139,9 @@ export class Coordinator {
   }
 
   async #writeSeen(cohort: Cohort, seen: number): Promise<void> {
-    if (seen === cohort.seen) return
+    if (seen === cohort.seenIndex) return
     const value = `${seen}`.padEnd(SEEN_CHARS)
-    const change = { action: 'set', key: keysOf(this.#directory).seen, value, ttl: RECORD_TTL_SECONDS } as const
+    const change = { action: 'set', key: cohortKeysOf(this.#directory).seen, value, ttl: RECORD_TTL_SECONDS } as const
     await this.#options.client.txn(ifStateUnchanged(cohort, [change]), { signal: this.#shutdown.signal })
   }
 
@@ -150,9 +155,9 @@ export class Coordinator {
     if (state === undefined) return true
     if (settings.id !== state.target.id) {
       if (!isNewerThanTarget(cohort, { id: settings.id, index })) return false
-      if (state.failure === undefined) return !(await this.#canWait(cohort, state, others, settings))
+      if (state.failure === undefined) return !(await this.#shouldDeferChange(cohort, state, others, settings))
       // Just after a restore, this participant may still see a fix that the backup lacks. A round for that fix would clear the refusal.
-      const refused = await this.#versions.changes(cohort, refusalIn(cohort)?.version ?? state.target)
+      const refused = await this.#versions.readChanges(cohort, refusalIn(cohort)?.version ?? state.target)
       if (containsChanges(settings, this.#scope, refused)) return true
       return !(await isChangeStored(this.#options.client, this.#scope, refused, this.#shutdown.signal))
     }
@@ -160,12 +165,12 @@ export class Coordinator {
     // not count as newer than the current ones.
     const isBetween = (at = 0): boolean => at > state.target.index && at < index
     if (!others.some((other) => isBetween(other.state?.good.index))) return false
-    const between = (await this.#versions.results([cohort, ...others])).filter((other) => isBetween(other.index))
+    const between = (await this.#versions.readResults([cohort, ...others])).filter((other) => isBetween(other.index))
     return changesBetween(settings, lastGoodSettings(settings, this.#scope, between)).some(([key]) => !isShapeKey(key))
   }
 
   /** A change to other keys waits until the change on trial is confirmed or refused, so that each is evaluated separately. */
-  async #canWait(
+  async #shouldDeferChange(
     cohort: Cohort,
     { target, round }: RolloutState,
     others: readonly Cohort[],
@@ -179,7 +184,7 @@ export class Coordinator {
       [...cohort.reports.values()].some(({ runs }) => runs === newest.id)
     )
       return false
-    return containsChanges(newest, this.#scope, await this.#versions.changes(cohort, target))
+    return containsChanges(newest, this.#scope, await this.#versions.readChanges(cohort, target))
   }
 
   /** Computes `Version.since`. If the new version fails, an earlier unconfirmed change may be the cause. */
@@ -187,7 +192,7 @@ export class Coordinator {
     const indexes: number[] = []
     for (const one of cohorts) {
       for (const version of [refusalIn(one)?.version ?? [], one.state?.target ?? []].flat())
-        if (changesOverlap(newChanges, await this.#versions.changes(one, version)))
+        if (changesOverlap(newChanges, await this.#versions.readChanges(one, version)))
           indexes.push(version.since ?? version.index)
     }
     return indexes.length === 0 ? undefined : Math.min(...indexes)
@@ -197,22 +202,23 @@ export class Coordinator {
   #desiredVersion({ state }: Cohort): NewestVersion | undefined {
     const { program } = this.#options
     const newest = state?.good.id === state?.target.id ? undefined : program.newest()
-    return newest !== undefined && newest.settings.id === state?.good.id ? newest : program.settled()
+    return newest !== undefined && newest.settings.id === state?.good.id ? newest : program.debounced()
   }
 
   async #beginRound(cohort: Cohort, others: readonly Cohort[], { settings, index }: NewestVersion): Promise<void> {
     const { paths, live, name } = this.#options
     const { state } = cohort
-    const isAlone = others.length === 0 && (state === undefined || isConfirmed(state))
-    const results = isAlone ? [] : await this.#versions.results([cohort, ...others])
-    const earlier = refusalsOf(settings, this.#scope, results).find((refusal) => refusal.lane === undefined)
-    const groupGood = isAlone ? settings : lastGoodSettings(settings, this.#scope, results)
+    const hasNoOtherResults = others.length === 0 && (state === undefined || isConfirmed(state))
+    const results = hasNoOtherResults ? [] : await this.#versions.readResults([cohort, ...others])
+    const earlierRefusal = refusalsOf(settings, this.#scope, results).find((refusal) => refusal.lane === undefined)
+    const groupGood = hasNoOtherResults ? settings : lastGoodSettings(settings, this.#scope, results)
     // Values that other cohorts have confirmed meanwhile are not part of this change, and must not be rolled back with it.
-    const catchesUp = earlier === undefined && new Set([groupGood.id, settings.id, state?.good.id]).size === 3
-    const base = state === undefined ? (this.#good() ?? settings) : catchesUp ? groupGood : undefined
+    const catchesUp = earlierRefusal === undefined && new Set([groupGood.id, settings.id, state?.good.id]).size === 3
+    const base = state === undefined ? (this.#lastGood() ?? settings) : catchesUp ? groupGood : undefined
     const before = base === undefined ? (state as RolloutState).good : { id: base.id, index: state?.good.index ?? 0 }
-    // A refused change is the first suspect only while it is in the store. After that, the changes written on top of it must be told apart.
-    const refused = earlier === undefined ? [] : await this.#versions.changes(cohort, earlier.version)
+    // A refused change is blamed first only while it is in the store. After that, the changes that were written on top of it must be
+    // evaluated separately.
+    const refused = earlierRefusal === undefined ? [] : await this.#versions.readChanges(cohort, earlierRefusal.version)
     const since = await this.#unconfirmedSince(subtractChanges(changesBetween(groupGood, settings), refused), [
       cohort,
       ...others,
@@ -223,7 +229,7 @@ export class Coordinator {
     const txn = beginRound(
       cohort,
       { paths, live, good: before.id === target.id ? target : before, target },
-      { failure, earlier },
+      { failure, earlier: earlierRefusal },
     )
     await this.#save((base === undefined || base.id === settings.id ? [settings] : [base, settings]).filter(fits), txn)
     this.#lastRound = { round: nextRound(cohort, target), atMs: performance.now() }
@@ -256,9 +262,9 @@ export class Coordinator {
     try {
       for (const path of paths) {
         const event = await newestChange(client, path, { before: index + 1, except: live, signal })
-        if (event === undefined || indexOf(event) < (newest?.index ?? 0)) continue
+        if (event === undefined || eventIndexOf(event) < (newest?.index ?? 0)) continue
         const { time, author, transaction } = event
-        newest = { index: transaction?.lastIndex ?? indexOf(event), time, author, note: transaction?.note }
+        newest = { index: transaction?.lastIndex ?? eventIndexOf(event), time, author, note: transaction?.note }
       }
       return newest
     } catch {
@@ -270,22 +276,23 @@ export class Coordinator {
   async #sweep(cohort: Cohort, state: RolloutState): Promise<void> {
     const { client } = this.#options
     const { signal } = this.#shutdown
-    const { values } = keysOf(this.#directory)
+    const { values } = cohortKeysOf(this.#directory)
     const needed = versionsOf(cohort).map(values)
     const isDue = performance.now() >= this.#renewAtMs
     // The version ids alone are not enough: after a change and its revert they are the same, but the store holds one more version.
-    const sweep = [state.round, ...needed].join()
-    if (!isDue && sweep === this.#swept) return
-    const stored = await readValues(client, this.#directory, signal)
-    const own = [...stored.keys()].map(
+    const sweepId = [state.round, ...needed].join()
+    if (!isDue && sweepId === this.#lastSweepId) return
+    const stored = await readStoredVersions(client, this.#directory, signal)
+    const valueChanges = [...stored.keys()].map(
       (key): TxnChange =>
         needed.some((one) => key.startsWith(one))
           ? { action: 'set', key, refresh: true, ttl: RECORD_TTL_SECONDS }
           : { action: 'delete', key },
     )
     const { conditions, changes } = isDue ? writeState(cohort, state) : ifStateUnchanged(cohort, [])
-    if (changes.length + own.length > 0) await client.txn({ conditions, changes: [...changes, ...own] }, { signal })
-    this.#swept = sweep
+    if (changes.length + valueChanges.length > 0)
+      await client.txn({ conditions, changes: [...changes, ...valueChanges] }, { signal })
+    this.#lastSweepId = sweepId
     if (isDue) this.#renewAtMs = performance.now() + RENEW_MS
   }
 }

@@ -1,21 +1,21 @@
 /**
- * Checks whether the keys have changed since a cohort's target was read. The coordinator reports that too, but it may be dead or may have
- * lost access.
+ * Checks whether the keys have changed since a cohort's target version was read. A cohort consists of the agents of a rollout group that
+ * follow the same paths. Its coordinator reports such a change too, in the key `seen`, but it may be dead or may have lost access.
  */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import { ApiError } from '../../client/errors.ts'
 import type { TxnCondition } from '../../client/keys/changes.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
-import { indexOf } from '../../client/watch/watch.ts'
+import { eventIndexOf } from '../../client/watch/watch.ts'
 import { type CohortScope, containsChanges, type KeyChanges } from '../../rollout/confirmed-values.ts'
-import { hasSeen } from '../../rollout/outcome.ts'
-import { type Cohort, SEEN } from '../../rollout/records.ts'
+import { hasReadUpTo } from '../../rollout/outcome.ts'
+import { type Cohort, SEEN_SENTINEL } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
-import { SILENT } from '../log.ts'
+import { SILENT_LOG } from '../log.ts'
 import { DocumentSource } from '../render/document-source.ts'
 import { readSnapshot, type Snapshot } from '../render/feed.ts'
-import { stagedPairs } from './staged-keys.ts'
+import { versionedPairs } from './versioned-keys.ts'
 
 type PathSnapshots = readonly (readonly [path: string, now: Snapshot])[]
 
@@ -24,8 +24,8 @@ export interface CheckedCohort extends Cohort {
   readonly guards: readonly TxnCondition[]
 }
 
-/** Returns the cohort with `seen` corrected. If the user may not read the keys, the coordinator's value is kept. @throws ClientError */
-export async function checkCohort(
+/** Returns the cohort with `seenIndex` corrected. If the user may not read the keys, the coordinator's value is kept. @throws ClientError */
+export async function checkFreshness(
   client: ClusterClient,
   cohort: Cohort,
   signal: AbortSignal = new AbortController().signal,
@@ -35,11 +35,13 @@ export async function checkCohort(
   try {
     const read = await readPaths(client, paths, signal)
     const guards = read.flatMap(([key, { missing, index }]) => (missing ? [] : { key, unchangedSince: index }))
-    if (cohort.seen < 0 || matchesVersion(read, live, target.id)) return { ...cohort, guards }
-    // The participants may have different permissions on a shape than this user. The history is conclusive, but searching it costs more.
+    if (cohort.seenIndex < 0 || matchesVersion(read, live, target.id)) return { ...cohort, guards }
+    // The participants may have different permissions than this user on a shape (the hidden key that records a document's lists, order and
+    // types). The history is conclusive, but searching it costs more.
     for (const path of paths) {
       const change = await newestChange(client, path, { except: live, signal })
-      if (change !== undefined && !hasSeen(cohort, indexOf(change))) return { ...cohort, seen: SEEN.behind, guards }
+      if (change !== undefined && !hasReadUpTo(cohort, eventIndexOf(change)))
+        return { ...cohort, seenIndex: SEEN_SENTINEL.behind, guards }
     }
     return { ...cohort, guards }
   } catch (error) {
@@ -61,13 +63,14 @@ export async function isChangeStored(
 
 async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<PathSnapshots> {
   const read: [string, Snapshot][] = []
-  for (const path of paths) read.push([path, await readSnapshot(new DocumentSource(client, SILENT), path, signal)])
+  for (const path of paths) read.push([path, await readSnapshot(new DocumentSource(client, SILENT_LOG), path, signal)])
   return read
 }
 
 function matchesVersion(read: PathSnapshots, live: readonly string[], id: string): boolean {
   return [false, true].some(
-    (stagesExpiring) =>
-      settingsOf(new Map(read.map(([path, now]) => [path, stagedPairs(now, live, stagesExpiring)]))).id === id,
+    (rollsOutTtlKeys) =>
+      settingsOf(new Map(read.map(([path, snapshot]) => [path, versionedPairs(snapshot, live, rollsOutTtlKeys)])))
+        .id === id,
   )
 }

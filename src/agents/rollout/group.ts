@@ -1,7 +1,8 @@
 /**
  * Implements `--group`: puts a rollout participant between the store and the files or environment of an agent.
  *
- * If the agent starts to follow other paths, the participant moves to another cohort.
+ * The participants of a group that follow the same paths form a cohort. If the agent starts to follow other paths, its participant moves to
+ * another cohort.
  */
 
 import { trustedReason } from '../../platform/public-reason.ts'
@@ -9,30 +10,30 @@ import { Debounce } from '../render/debounce.ts'
 import type { DebounceWait } from '../render/duration.ts'
 import type { PathFollower } from '../render/follower.ts'
 import type { GoodFiles } from '../render/good-files.ts'
-import { FollowedKeys, type KeyConsumer, type KeySource, type Stager } from '../render/key-source.ts'
+import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../render/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Participant } from './participant.ts'
 import type { ManagedProgram, NewestVersion, ParticipantOptions } from './ports.ts'
-import { problemOf } from './problem.ts'
-import { StagedKeys } from './staged-keys.ts'
+import { diagnosisOf } from './problem.ts'
+import { VersionedKeys } from './versioned-keys.ts'
 
 export interface GroupOptions extends Omit<ParticipantOptions, 'paths' | 'program'> {
   readonly supervisor: Supervisor
   /** Restores the program's files after a failure that no version caused, such as a typo in a template. */
   readonly goodFiles?: GoodFiles | undefined
   /** Whether a change is reloaded without a `check_cmd`. */
-  readonly reloadsUnchecked?: () => boolean
-  /** Keys with a TTL are rolled out too, unless their path is live. */
-  readonly stagesExpiring?: boolean
+  readonly reloadsWithoutCheck?: () => boolean
+  /** Keys with a TTL are rolled out too, unless their path is exempt from rollouts (`--live`). */
+  readonly rollsOutTtlKeys?: boolean
   /** Changes within this debounce time become one version. */
   readonly wait: DebounceWait
 }
 
-export class RolloutGroup implements Stager {
+export class RolloutGroup implements RolloutGate {
   readonly #options: GroupOptions
   readonly #debounce: Debounce
   #current:
-    | { readonly keys: StagedKeys; readonly participant: Participant; readonly unlisten: readonly (() => void)[] }
+    | { readonly keys: VersionedKeys; readonly participant: Participant; readonly unlisten: readonly (() => void)[] }
     | undefined
   /** A cache. Undefined means that the keys must be read again. */
   #newest: NewestVersion | undefined
@@ -40,43 +41,43 @@ export class RolloutGroup implements Stager {
    * The newest version when the debounce last fired. It is kept because, when instances come and go, the next burst of changes may begin
    * before the coordinator reads it.
    */
-  #settled: NewestVersion | undefined
+  #debounced: NewestVersion | undefined
   #leaving: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
   constructor(options: GroupOptions) {
     this.#options = options
     this.#debounce = new Debounce(options.wait, () => {
-      this.#settled = this.#read()
-      this.#current?.participant.poke()
+      this.#debounced = this.#readNewest()
+      this.#current?.participant.wake()
     })
     options.supervisor.mayRecover = () => this.#current?.participant.trials.mayRecover === true
     if (options.goodFiles !== undefined)
-      options.goodFiles.hasOtherRollback = () => this.#current?.participant.trials.isOnTrial === true
-    options.supervisor.ending.addEventListener('abort', () => void this.close())
+      options.goodFiles.willRolloutRollBack = () => this.#current?.participant.trials.isOnTrial === true
+    options.supervisor.shutdownSignal.addEventListener('abort', () => void this.close())
   }
 
-  stage(follower: PathFollower, followed: readonly string[], consumer: KeyConsumer): KeySource {
+  attach(follower: PathFollower, followed: readonly string[], consumer: KeyConsumer): KeySource {
     const { group, log } = this.#options
-    const keys = new StagedKeys(
+    const keys = new VersionedKeys(
       new FollowedKeys(follower),
       followed,
       this.#options.live,
       log,
-      this.#options.stagesExpiring,
+      this.#options.rollsOutTtlKeys,
     )
     const { paths, live } = keys
     if (JSON.stringify(paths) === JSON.stringify(this.#current?.keys.paths)) return this.#current?.keys as KeySource
     this.#leave()
-    if (this.#isClosed || this.#options.supervisor.ending.aborted) return keys
+    if (this.#isClosed || this.#options.supervisor.shutdownSignal.aborted) return keys
     if (paths.length === 0)
       log.warn({ group }, 'all followed keys are service instances or --live: no change will wait for a turn')
     const changed = (): void => {
       this.#newest = undefined
-      this.#debounce.change()
-      this.#current?.participant.poke()
+      this.#debounce.recordChange()
+      this.#current?.participant.wake()
     }
-    const unlisten = paths.flatMap((path) => follower.peek(path)?.listen(changed) ?? [])
+    const unlisten = paths.flatMap((path) => follower.feedOf(path)?.listen(changed) ?? [])
     this.#current = {
       keys,
       unlisten,
@@ -86,8 +87,8 @@ export class RolloutGroup implements Stager {
   }
 
   /** Call this when the result of the option `traffic` may have changed. */
-  poke(): void {
-    this.#current?.participant.poke()
+  wake(): void {
+    this.#current?.participant.wake()
   }
 
   /** Never rejects. */
@@ -103,45 +104,45 @@ export class RolloutGroup implements Stager {
     this.#leaving = Promise.all([this.#leaving, this.#current?.participant.close()])
     this.#current = undefined
     this.#newest = undefined
-    this.#settled = undefined
+    this.#debounced = undefined
   }
 
-  #read(): NewestVersion | undefined {
+  #readNewest(): NewestVersion | undefined {
     this.#newest ??= this.#current?.keys.newest()
     return this.#newest
   }
 
-  #programOf(keys: StagedKeys, consumer: KeyConsumer): ManagedProgram {
-    const { supervisor, goodFiles, reloadsUnchecked } = this.#options
+  #programOf(keys: VersionedKeys, consumer: KeyConsumer): ManagedProgram {
+    const { supervisor, goodFiles, reloadsWithoutCheck } = this.#options
     return {
-      newest: () => (keys === this.#current?.keys ? this.#read() : undefined),
-      settled: () => {
+      newest: () => (keys === this.#current?.keys ? this.#readNewest() : undefined),
+      debounced: () => {
         if (keys !== this.#current?.keys) return undefined
-        if (this.#settled === undefined || !this.#debounce.waits) this.#settled = this.#read()
-        return this.#settled
+        if (this.#debounced === undefined || !this.#debounce.isPending) this.#debounced = this.#readNewest()
+        return this.#debounced
       },
       applySettings: async (settings, isOnTrial) => {
-        const { isDown: wasDown, starts } = supervisor
+        const { isDown: wasDown, startCount } = supervisor
         keys.settings = settings
         keys.isSwitching = true
         await consumer.refresh(isOnTrial)
         if (keys.settings !== settings) return
         keys.isSwitching = false
-        if (wasDown && supervisor.starts === starts) await (goodFiles?.restart() ?? supervisor.start())
+        if (wasDown && supervisor.startCount === startCount) await (goodFiles?.restart() ?? supervisor.start())
       },
-      problem: () => problemOf(consumer),
+      problem: () => diagnosisOf(consumer),
       // The text is safe to publish: the supervisor writes it itself, and receives only the public reason of a check.
       runTrial: (forMs, signal) =>
         supervisor
           .runTrial(forMs, signal)
           .then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
-      vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
-      hasStarted: () => supervisor.starts > 0,
+      vitals: () => (goodFiles?.isRestoring === true ? { uptimeMs: 0, check: 'pending' } : supervisor.vitals),
+      hasStarted: () => supervisor.startCount > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,
-      isUnchecked: () => supervisor.settings.check === 'none' && reloadsUnchecked?.() === true,
-      trust: (isGood) => {
-        consumer.lastGood.trust(isGood)
-        goodFiles?.trust(isGood)
+      isUnchecked: () => supervisor.settings.check === 'none' && reloadsWithoutCheck?.() === true,
+      setTrusted: (isGood) => {
+        consumer.lastGood.setTrusted(isGood)
+        goodFiles?.setTrusted(isGood)
       },
     }
   }

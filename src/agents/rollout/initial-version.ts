@@ -1,4 +1,9 @@
-/** Chooses the version that a participant starts with. It only reads, so a start needs neither a coordinator nor free space in the store. */
+/**
+ * Chooses the version of the configuration that a rollout participant starts with. It only reads, so a start needs neither a coordinator
+ * nor free space in the store.
+ *
+ * A cohort consists of the participants of a group that follow the same paths.
+ */
 
 import { lastGoodSettings, refusalsOf } from '../../rollout/confirmed-values.ts'
 import { isHealthy } from '../../rollout/queue.ts'
@@ -25,7 +30,7 @@ export async function chooseInitialVersion(
   // The usual case must not list the group, or starting n participants would cost O(n²).
   if (newest.id === state?.good.id) return { good: newest }
   const cohorts = await readCohorts(client, group, signal)
-  const results = await new VersionReader(client, signal).results(cohorts)
+  const results = await new VersionReader(client, signal).readResults(cohorts)
   const hasAllResults = results.length === cohorts.filter((cohort) => cohort.state !== undefined).length
   if (!hasAllResults && goodIds(await readCohorts(client, group, signal)) !== goodIds(cohorts)) return undefined
   const scope = { directory, paths, live }

@@ -18,7 +18,7 @@ export interface ManagedProgram {
   /** Returns undefined if the configuration cannot be read at the moment. */
   newest(): NewestVersion | undefined
   /** Like `newest`, but debounced: it ignores a burst of changes that may not have ended yet. */
-  settled(): NewestVersion | undefined
+  debounced(): NewestVersion | undefined
   /** Writes, checks and reloads the files, or restarts the program. Starts a command that has exited. Never rejects: see `problem`. */
   applySettings(settings: VersionSettings, isOnTrial?: boolean): Promise<void>
   /** Why the settings in use have not reached the program. */
@@ -33,23 +33,23 @@ export interface ManagedProgram {
   /** No check would detect a bad version. */
   isUnchecked(): boolean
   /** Sets whether the settings in use may be written to the cache. */
-  trust(isGood: boolean): void
+  setTrusted(isTrusted: boolean): void
 }
 
 export interface ParticipantOptions {
   readonly client: ClusterClient
   /** Follows the keys of the group. Default: the client. */
   readonly streams?: Pick<FeedSource, 'followTogether'>
-  /** Returns the `traffic` field of the participant's report. */
+  /** Returns the `traffic` field of the participant's report: whether it serves requests, and how many participants must keep serving. */
   readonly traffic?: () => ParticipantReport['traffic']
   readonly group: string
   readonly name: string
-  /** `paths` and `live` are both sorted. See `RolloutState`. */
+  /** `paths` are the followed paths, and `live` lists the parts of them that bypass rollouts. Both are sorted. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
   readonly settleMs: number
   /** The fraction of participants that is updated at once (`--share`), from 0 to 1. */
-  readonly share: number
+  readonly batchFraction: number
   /** A participant counts as gone if it has not renewed its report for this long. */
   readonly ttlSeconds: number
   readonly program: ManagedProgram

@@ -15,7 +15,7 @@ const REASON_BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
   ['MUSTER_TEMPLATE_FAILED', publicReason`the template failed`],
 ])
 
-export function problemOf({ problem, failedTemplate: template }: KeyConsumer): Diagnosis | undefined {
+export function diagnosisOf({ problem, failedTemplate: template }: KeyConsumer): Diagnosis | undefined {
   if (problem === undefined) return undefined
   const what = template
     ? publicReason`${trustedReason(template.name)}: ${REASON_BY_CODE.get(template.code) ?? GENERIC_REASON}`

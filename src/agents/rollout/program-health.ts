@@ -11,11 +11,11 @@ const UPTIME_MS_MIN = 3_000
 export class ProgramHealth {
   isStarting = true
   /** Why the program does not work. */
-  reason: PublicReason | undefined
+  failureReason: PublicReason | undefined
   /** The program has exited by itself, and has not stayed up for the settle time since. */
   hasCrashed = false
   hasWorked = false
-  #sinceMs = 0
+  #unhealthySinceMs = 0
   readonly #settleMs: number
 
   constructor(settleMs: number) {
@@ -23,27 +23,27 @@ export class ProgramHealth {
   }
 
   get unhealthyMs(): number {
-    return this.reason === undefined ? 0 : performance.now() - this.#sinceMs
+    return this.failureReason === undefined ? 0 : performance.now() - this.#unhealthySinceMs
   }
 
   /** `exit` and `output` are safe to publish: the supervisor writes `exit` itself, and `output` is the public reason of a check. */
-  update({ upMs, exit, check, output = '' }: ProgramVitals): void {
+  update({ uptimeMs, exit, check, output = '' }: ProgramVitals): void {
     const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? UPTIME_MS_MIN : 0)
     this.hasCrashed ||= exit !== undefined
-    if (exit !== undefined) this.fail(trustedReason(exit))
-    else if (check === 'failing') this.fail(publicReason`the health check failed: ${trustedReason(output)}`)
-    else if (check !== 'pending' && upMs >= neededMs) this.pass()
+    if (exit !== undefined) this.markUnhealthy(trustedReason(exit))
+    else if (check === 'failing') this.markUnhealthy(publicReason`the health check failed: ${trustedReason(output)}`)
+    else if (check !== 'pending' && uptimeMs >= neededMs) this.markHealthy()
   }
 
-  pass(): void {
+  markHealthy(): void {
     this.hasWorked = true
     this.isStarting = this.hasCrashed = false
-    this.reason = undefined
+    this.failureReason = undefined
   }
 
-  fail(reason: PublicReason): void {
-    if (this.reason === undefined) this.#sinceMs = performance.now()
+  markUnhealthy(failureReason: PublicReason): void {
+    if (this.failureReason === undefined) this.#unhealthySinceMs = performance.now()
     this.isStarting = false
-    this.reason = reason
+    this.failureReason = failureReason
   }
 }

@@ -1,28 +1,29 @@
 /**
  * The two waits of `muster apply --wait`: for other rollouts before it writes, and for its own rollout afterwards. Both only read.
  *
- * This file finds the cohorts that a change affects. `src/rollout/outcome.ts` decides which change caused a failure.
+ * This file finds the cohorts that a change affects. A cohort consists of the participants (agents) of a rollout group that follow the same
+ * paths. `src/rollout/outcome.ts` decides which change caused a failure.
  */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { TxnCondition } from '../../client/keys/changes.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
-import { indexOf } from '../../client/watch/watch.ts'
+import { eventIndexOf } from '../../client/watch/watch.ts'
 import { isWithin } from '../../document/node.ts'
 import { pause } from '../../platform/backoff.ts'
 import { failureIn, isInProgress } from '../../rollout/decide.ts'
-import { hasSeen, type IndexRange, outcomeIn } from '../../rollout/outcome.ts'
+import { hasReadUpTo, type IndexRange, outcomeIn } from '../../rollout/outcome.ts'
 import {
   type Cohort,
   groupOf,
   otherCohorts,
   type RolloutFailure,
   type RolloutState,
-  SEEN,
+  SEEN_SENTINEL,
 } from '../../rollout/records.ts'
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
-import { checkCohort } from './freshness.ts'
+import { checkFreshness } from './freshness.ts'
 import { readCohorts } from './version-reader.ts'
 import { withRetry } from './with-retry.ts'
 
@@ -34,28 +35,28 @@ const BEHIND_MS_MAX = 20_000
  * How long a group must stay blocked or without participants before the wait ends. The pipeline that blocked it may be about to revert, and
  * a single participant may be restarting.
  */
-const OBSTACLE_MS = 5_000
+const BLOCKED_GRACE_MS = 5_000
 
-export interface PlannedChange {
+export interface PendingConfigChange {
   readonly prefix: string
   /**
-   * The keys whose content changes. If only a type or an order changes, this has the shape key. If undefined, no key changes, and the wait
-   * is for the last change below the prefix.
+   * The keys whose content changes. If only a type or an order changes, this has the shape key, which records those. If undefined, no key
+   * changes, and the wait is for the last change below the prefix.
    */
   readonly keys?: readonly string[]
 }
 
-export interface AppliedChange extends PlannedChange {
+export interface AppliedChange extends PendingConfigChange {
   /** The store indexes of the change, or undefined if they are unknown. */
-  readonly span?: IndexRange | undefined
+  readonly indexRange?: IndexRange | undefined
   /** Whether another write has replaced one of the keys since. */
   readonly isReplaced?: () => Promise<boolean>
 }
 
 export type WaitOutcome =
-  /** `unheard`: no participant follows the prefix. `untouched`: some do, but none follows the keys that have changed. */
-  | { readonly kind: 'done' | 'unheard' | 'untouched' | 'timeout' }
-  | { readonly kind: 'replaced' | 'deserted'; readonly group: string }
+  /** `prefixNotFollowed`: no participant follows the prefix. `keysNotFollowed`: some do, but none follows the keys that have changed. */
+  | { readonly kind: 'done' | 'prefixNotFollowed' | 'keysNotFollowed' | 'timeout' }
+  | { readonly kind: 'replaced' | 'noParticipants'; readonly group: string }
   | { readonly kind: 'failed' | 'blocked'; readonly group: string; readonly failure: RolloutFailure }
 
 export interface ProgressOptions {
@@ -72,7 +73,7 @@ export interface ProgressOptions {
  */
 export async function awaitOtherRollouts(
   client: ClusterClient,
-  change: PlannedChange,
+  change: PendingConfigChange,
   options: ProgressOptions,
 ): Promise<readonly TxnCondition[]> {
   const { group, signal, onStatus } = options
@@ -88,9 +89,9 @@ export async function awaitOtherRollouts(
     if (wasBusy) busyMs = performance.now()
     if (wasBusy || hasJustFailed) continue
     const checked = await Promise.all(
-      affected.map((cohort) => withRetry(() => checkCohort(client, cohort, signal), signal)),
+      affected.map((cohort) => withRetry(() => checkFreshness(client, cohort, signal), signal)),
     )
-    if (checked.every(({ seen }) => seen >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
+    if (checked.every(({ seenIndex }) => seenIndex >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
       return checked.flatMap(({ guards }) => guards)
   }
 }
@@ -106,23 +107,24 @@ export async function awaitOutcome(
     const all = await withRetry(() => readCohorts(client, options.group, signal), signal)
     const following = all.filter((cohort) => cohort.reports.size > 0 && affects({ prefix: applied.prefix }, cohort))
     const affectedGroups = new Set(following.filter((cohort) => affects(applied, cohort)).map(groupOf))
-    if (affectedGroups.size === 0) return { kind: following.length === 0 ? 'unheard' : 'untouched' }
+    if (affectedGroups.size === 0) return { kind: following.length === 0 ? 'prefixNotFollowed' : 'keysNotFollowed' }
     // A group whose only participant is restarting may come back during the wait.
     const groups = new Set(all.filter((cohort) => affects(applied, cohort)).map(groupOf))
     const watched = [...groups].map(
       (group) => new GroupProgress(client, group, applied, options, affectedGroups.has(group)),
     )
-    const open = new Set(watched)
+    const unfinished = new Set(watched)
     for (;;) {
-      const obstacles: WaitOutcome[] = []
+      const blockers: WaitOutcome[] = []
       for (const progress of watched) {
         const outcome = await withRetry(() => progress.poll(), signal)
         if (outcome?.kind === 'failed' || outcome?.kind === 'replaced') return outcome
-        if (outcome?.kind === 'done') open.delete(progress)
-        else if (outcome !== undefined) obstacles.push(outcome)
+        if (outcome?.kind === 'done') unfinished.delete(progress)
+        else if (outcome !== undefined) blockers.push(outcome)
       }
       // A blocked group does not end the wait for another group that may still refuse the change.
-      if (obstacles.length === open.size) return obstacles.find(({ kind }) => kind !== 'unheard') ?? { kind: 'done' }
+      if (blockers.length === unfinished.size)
+        return blockers.find(({ kind }) => kind !== 'prefixNotFollowed') ?? { kind: 'done' }
       await pause(
         watched.reduce<number>(
           (ms, { participantCount }) => ms + POLL_MS.perParticipant * participantCount,
@@ -163,30 +165,30 @@ class GroupProgress {
   async poll(): Promise<WaitOutcome | undefined> {
     const group = this.#group
     const { signal, onStatus } = this.#options
-    const { span, isReplaced } = this.#applied
+    const { indexRange, isReplaced } = this.#applied
     const all = await readCohorts(this.#client, group, signal)
     const cohorts = all.filter(
-      (cohort) => affects(this.#applied, cohort) && (span !== undefined || cohort.reports.size > 0),
+      (cohort) => affects(this.#applied, cohort) && (indexRange !== undefined || cohort.reports.size > 0),
     )
     this.participantCount = all.reduce((sum, { reports }) => sum + reports.size, 0)
-    const outcome = outcomeIn(cohorts, span)
+    const outcome = outcomeIn(cohorts, indexRange)
     // A group that was done can still refuse the change, if participants start that follow more of its keys.
     if (this.#wasDone && outcome?.kind !== 'failed') return { kind: 'done' }
     for (const cohort of cohorts.filter(({ reports }) => reports.size > 0)) {
-      if (hasSeen(cohort, span?.first ?? (await this.#lastChange(cohort))))
+      if (hasReadUpTo(cohort, indexRange?.first ?? (await this.#lastChange(cohort))))
         onStatus(cohort.directory, statusOf(cohort, otherCohorts(cohort, all)) as RolloutStatus)
-      else if (span === undefined && cohort.seen !== SEEN.full) return undefined
+      else if (indexRange === undefined && cohort.seenIndex !== SEEN_SENTINEL.full) return undefined
     }
-    this.#hadParticipants ||= outcome?.kind !== 'deserted'
-    if (!this.#hadParticipants) return { kind: 'unheard' }
+    this.#hadParticipants ||= outcome?.kind !== 'noParticipants'
+    if (!this.#hadParticipants) return { kind: 'prefixNotFollowed' }
     const index = Math.max(...cohorts.map(({ state }) => state?.target.index ?? 0))
     if (index > this.#checkedIndex || outcome?.kind === 'done' || outcome?.kind === 'failed') {
       if ((await isReplaced?.()) === true) return { kind: 'replaced', group }
       this.#checkedIndex = index
     }
     this.#wasDone = outcome?.kind === 'done'
-    if (outcome?.kind !== 'blocked' && outcome?.kind !== 'deserted') this.#unblockedAtMs = performance.now()
-    else if (performance.now() < this.#unblockedAtMs + OBSTACLE_MS) return undefined
+    if (outcome?.kind !== 'blocked' && outcome?.kind !== 'noParticipants') this.#unblockedAtMs = performance.now()
+    else if (performance.now() < this.#unblockedAtMs + BLOCKED_GRACE_MS) return undefined
     return outcome?.kind === 'done' ? outcome : outcome && { ...outcome, group }
   }
 
@@ -196,7 +198,7 @@ class GroupProgress {
       for (const path of sharedPaths(state, this.#applied)) {
         const event = await newestChange(this.#client, path, { except: state.live, signal: this.#options.signal })
         if (event !== undefined && followsKey(state, event.node.key ?? '/', this.#applied))
-          index = Math.max(index, indexOf(event))
+          index = Math.max(index, eventIndexOf(event))
       }
       this.#lastChanges.set(directory, index)
     }
@@ -204,19 +206,19 @@ class GroupProgress {
   }
 }
 
-function affects(change: PlannedChange, { state }: Cohort): boolean {
+function affects(change: PendingConfigChange, { state }: Cohort): boolean {
   return (
     state !== undefined &&
     (change.keys?.some((key) => followsKey(state, key, change)) ?? sharedPaths(state, change).length > 0)
   )
 }
 
-function sharedPaths({ paths }: RolloutState, { prefix }: PlannedChange): readonly string[] {
+function sharedPaths({ paths }: RolloutState, { prefix }: PendingConfigChange): readonly string[] {
   return paths.some((path) => isWithin(path, prefix)) ? [prefix] : paths.filter((path) => isWithin(prefix, path))
 }
 
 /** A followed path includes a hidden key only if a shape at or above that path names the key. */
-function followsKey({ paths, live }: RolloutState, key: string, { prefix }: PlannedChange): boolean {
+function followsKey({ paths, live }: RolloutState, key: string, { prefix }: PendingConfigChange): boolean {
   const isFollowedBy = (path: string): boolean =>
     isWithin(path, key) && (isWithin(prefix, path) || !key.includes('/_', path.length - 1))
   return paths.some(isFollowedBy) && !live.some((path) => isWithin(path, key))

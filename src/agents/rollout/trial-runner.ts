@@ -1,8 +1,9 @@
 /**
- * Takes one program through its versions: the initial start, the trial of a new version, and the rollback.
+ * Takes one program through the versions of its configuration: the initial start, the trial of a new version, and the rollback.
  *
- * The supervisor runs each trial, and this class maintains the participant's report. None of this needs the store, so a participant that is
- * cut off still rolls back.
+ * The supervisor runs each trial, and this class maintains the report that the rollout participant publishes. None of this needs the store,
+ * so a participant that is cut off still rolls back. A participant whose trial fails refuses the version if it was healthy before.
+ * Otherwise it abstains: it skips the version for a while, without stopping the rollout.
  */
 import { once } from 'node:events'
 import { exponentialDelayMs, pause } from '../../platform/backoff.ts'
@@ -40,9 +41,9 @@ export class TrialRunner {
   readonly #onChange: () => void
   readonly #health: ProgramHealth
   #state: RolloutState | undefined
-  #running: VersionSettings | undefined
+  #currentSettings: VersionSettings | undefined
   /** The last version that the program ran and that the group had confirmed. */
-  #good: VersionSettings | undefined
+  #lastGood: VersionSettings | undefined
   /** The last round whose target the program ran or tried. */
   #round = NO_ROUND
   /** `switching`: the program is moving to a version that will not be rolled back. */
@@ -51,7 +52,7 @@ export class TrialRunner {
   #rolledBackAtMs = Number.NEGATIVE_INFINITY
   #refused: ParticipantReport['refused']
   #abstention: { readonly version: string; readonly count: number; readonly untilMs: number } | undefined
-  #task: { readonly isWatch: boolean; readonly end: AbortController } | undefined
+  #task: { readonly isMonitor: boolean; readonly abortController: AbortController } | undefined
 
   constructor(options: ParticipantOptions, shutdown: AbortSignal, onChange: () => void) {
     this.#options = options
@@ -62,14 +63,14 @@ export class TrialRunner {
 
   get report(): ParticipantReport {
     const { name, traffic, program } = this.#options
-    const { reason, isStarting } = this.#health
+    const { failureReason, isStarting } = this.#health
     const report = {
       name,
-      runs: this.#running?.id,
+      runs: this.#currentSettings?.id,
       trying: this.#phase === 'idle' ? undefined : this.#round,
       refused: this.#refused,
       problem: this.#problem && truncateReason(this.#problem),
-      unhealthy: reason && truncateReason(reason),
+      unhealthy: failureReason && truncateReason(failureReason),
       isStarting: isStarting || undefined,
       isUnchecked: program.isUnchecked() || undefined,
       traffic: traffic?.(),
@@ -77,13 +78,13 @@ export class TrialRunner {
     return isHealthy(report) ? report : { ...report, abstains: this.#abstainedVersion() }
   }
 
-  get good(): VersionSettings | undefined {
-    return this.#good
+  get lastGood(): VersionSettings | undefined {
+    return this.#lastGood
   }
 
   /** Whether there is a version to roll back to if the program exits now. */
   get isOnTrial(): boolean {
-    return this.#phase === 'trying' || this.#running?.id !== this.#good?.id
+    return this.#phase === 'trying' || this.#currentSettings?.id !== this.#lastGood?.id
   }
 
   /** Whether another version could fix the program if it exits now: the last good version, or a newer one. */
@@ -91,27 +92,28 @@ export class TrialRunner {
     if (this.isOnTrial || this.#phase !== 'idle') return true
     const { program, settleMs } = this.#options
     const newest = program.newest()?.settings.id
-    if (newest === undefined || newest === this.#running?.id || newest === this.#abstention?.version) return false
+    if (newest === undefined || newest === this.#currentSettings?.id || newest === this.#abstention?.version)
+      return false
     const isTarget = this.#state?.target.id === newest
     if (isTarget && this.#state?.failure === undefined) return true
     // One crash after a long run is no evidence against the last good version.
-    if (isTarget && isHealthy(this.report) && program.vitals().upMs > settleMs) return false
+    if (isTarget && isHealthy(this.report) && program.vitals().uptimeMs > settleMs) return false
     return this.#health.unhealthyMs < OUTAGE_MS
   }
 
-  start({ good, trial }: InitialVersion): void {
+  start({ good: lastGood, trial }: InitialVersion): void {
     const { program } = this.#options
-    this.#good = good
-    this.#running = trial ?? good
-    if (trial !== undefined) return this.#startTask((signal) => this.#tryVersion(trial, good, signal))
+    this.#lastGood = lastGood
+    this.#currentSettings = trial ?? lastGood
+    if (trial !== undefined) return this.#startTask((signal) => this.#tryVersion(trial, lastGood, signal))
     // A program that started before this participant keeps its old values until its restart or reload has finished.
     if (program.mayBeRunning()) this.#phase = 'switching'
-    this.#startTask(() => program.applySettings(good))
+    this.#startTask(() => program.applySettings(lastGood))
   }
 
   /**
-   * Uses an update slot, and ends a running `#watch`. A participant that is already rolling back releases the slot later instead. @param
-   * settings The settings of the target.
+   * Uses an update slot, and ends a running `#monitorUntilConfirmed`. A participant that is already rolling back releases the slot later
+   * instead. @param settings The settings of the target.
    */
   startUpdate(state: RolloutState, settings: VersionSettings): void {
     if (this.#phase !== 'idle' || this.#shutdown.aborted) return
@@ -119,7 +121,7 @@ export class TrialRunner {
     this.#round = state.round
     this.#refused = undefined
     if (state.isAccepted !== true && !(isConfirmed(state) && isUnhealthy(this.report)))
-      return this.#startTask((signal) => this.#tryVersion(settings, this.#running as VersionSettings, signal))
+      return this.#startTask((signal) => this.#tryVersion(settings, this.#currentSettings as VersionSettings, signal))
     this.#startTask(() => this.#adopt(settings))
   }
 
@@ -129,43 +131,48 @@ export class TrialRunner {
     this.#onChange()
   }
 
-  /** Aborts a trial or a `#watch`. A rollback always runs to completion. */
+  /** Aborts a trial or a `#monitorUntilConfirmed`. A rollback always runs to completion. */
   abort(): void {
-    this.#task?.end.abort()
+    this.#task?.abortController.abort()
   }
 
-  /** Brings the report up to date. */
-  observe(state: RolloutState | undefined): void {
+  /** Brings the report up to date with the state of the rollout and of the program. */
+  updateReport(state: RolloutState | undefined): void {
     const { program } = this.#options
-    const runs = this.#running
+    const current = this.#currentSettings
     this.#state = state
-    if (runs === undefined) return
+    if (current === undefined) return
     if (this.#refused?.round !== state?.round) this.#refused = undefined
-    if (runs.id === state?.target.id && (this.#phase === 'idle' || this.#round === NO_ROUND)) this.#round = state.round
-    if (this.#phase === 'trying' && this.#round === NO_ROUND && runs.id !== (program.newest()?.settings ?? runs).id)
+    if (current.id === state?.target.id && (this.#phase === 'idle' || this.#round === NO_ROUND))
+      this.#round = state.round
+    if (
+      this.#phase === 'trying' &&
+      this.#round === NO_ROUND &&
+      current.id !== (program.newest()?.settings ?? current).id
+    )
       this.abort()
     if (this.#phase !== 'idle') return
-    if (runs.id === state?.good.id) this.#good = runs
-    if (this.#task?.isWatch !== false) program.trust(!this.isOnTrial)
+    if (current.id === state?.good.id) this.#lastGood = current
+    if (this.#task?.isMonitor !== false) program.setTrusted(!this.isOnTrial)
     // After a rollback, a file that crashes the program appears to be good until the program crashes again.
     const isSettled = performance.now() >= this.#rolledBackAtMs + this.#options.settleMs
     this.#problem = program.problem()?.reason ?? (isSettled ? undefined : this.#problem)
-    if (this.#problem !== undefined && !program.hasStarted()) this.#health.fail(this.#problem)
-    else if (!this.isOnTrial || this.#health.reason !== undefined) this.#health.update(program.vitals())
+    if (this.#problem !== undefined && !program.hasStarted()) this.#health.markUnhealthy(this.#problem)
+    else if (!this.isOnTrial || this.#health.failureReason !== undefined) this.#health.update(program.vitals())
   }
 
-  /** Runs between updates. A version that has passed its trial here is watched until the group has confirmed it. */
+  /** Runs between updates. A version that has passed its trial here is monitored until the group has confirmed it. */
   monitor(): void {
     const { program } = this.#options
-    const runs = this.#running
-    if (runs === undefined || this.#phase !== 'idle') return
+    const current = this.#currentSettings
+    if (current === undefined || this.#phase !== 'idle') return
     if (this.#task !== undefined) {
-      if (this.#task.isWatch && !this.isOnTrial) this.abort()
-    } else if (this.isOnTrial) this.#startTask((signal) => this.#watch(runs, signal), true)
+      if (this.#task.isMonitor && !this.isOnTrial) this.abort()
+    } else if (this.isOnTrial) this.#startTask((signal) => this.#monitorUntilConfirmed(current, signal), true)
     else if (program.vitals().exit !== undefined) {
       this.#startTask(async (signal) => {
         await pause(RECOVERY_MS, signal)
-        if (!signal.aborted) await program.applySettings(runs)
+        if (!signal.aborted) await program.applySettings(current)
       })
     }
   }
@@ -180,7 +187,7 @@ export class TrialRunner {
       `${this.#round === NO_ROUND ? 'no copy is healthy' : "this copy's turn"}: trying the new version`,
     )
     if (program.isUnchecked()) log.warn({ version }, UNCHECKED_WARNING)
-    program.trust(false)
+    program.setTrusted(false)
     const applying = program.applySettings(settings, true)
     // The old program may still be draining when another participant refuses the version. Then this participant never starts that version.
     await Promise.race([applying, once(signal, 'abort')])
@@ -197,22 +204,22 @@ export class TrialRunner {
       this.#rolledBackAtMs = performance.now()
       return
     }
-    this.#running = settings
+    this.#currentSettings = settings
     this.#abstention = this.#problem = undefined
-    this.#health.pass()
+    this.#health.markHealthy()
     log.info({ version }, 'the new version works')
   }
 
-  async #watch(runs: VersionSettings, signal: AbortSignal): Promise<void> {
+  async #monitorUntilConfirmed(current: VersionSettings, signal: AbortSignal): Promise<void> {
     const reason = await this.#options.program.runTrial(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
     // The participant may have rolled back to this version from a newer one. The newer version's round is then not at fault.
-    this.refuse(runs.id === this.#state?.target.id ? this.#round : NO_ROUND, runs.id, { reason })
-    await this.#switchTo(this.#good as VersionSettings, 'going back to')
+    this.refuse(current.id === this.#state?.target.id ? this.#round : NO_ROUND, current.id, { reason })
+    await this.#switchTo(this.#lastGood as VersionSettings, 'going back to')
   }
 
   #adopt(settings: VersionSettings): Promise<void> {
-    this.#good = settings
+    this.#lastGood = settings
     return this.#switchTo(settings, 'taking')
   }
 
@@ -222,7 +229,7 @@ export class TrialRunner {
     if (this.#shutdown.aborted) return
     log.info({ version }, `${verb} the last good version`)
     this.#phase = 'switching'
-    this.#running = settings
+    this.#currentSettings = settings
     await program.applySettings(settings)
     if (!isHealthy(this.report)) return
     const failure = await this.#runTrial(Math.min(settleMs, RECOVERY_MS), this.#shutdown)
@@ -257,21 +264,21 @@ export class TrialRunner {
     const { hasWorked, hasCrashed, unhealthyMs } = this.#health
     const { failure, earlier, target } = this.#state ?? {}
     // A participant that has never worked may be restarted before `OUTAGE_MS` has passed.
-    const isBrief = hasWorked && !hasCrashed && unhealthyMs < OUTAGE_MS
-    if ((failure ?? earlier) !== undefined && isBrief) return target?.id
+    const isBriefOutage = hasWorked && !hasCrashed && unhealthyMs < OUTAGE_MS
+    if ((failure ?? earlier) !== undefined && isBriefOutage) return target?.id
     return performance.now() < (this.#abstention?.untilMs ?? 0) ? this.#abstention?.version : undefined
   }
 
-  #startTask(work: (signal: AbortSignal) => Promise<void>, isWatch = false): void {
-    const end = new AbortController()
-    this.#task = { isWatch, end }
-    void work(AbortSignal.any([end.signal, this.#shutdown])).finally(() => {
+  #startTask(work: (signal: AbortSignal) => Promise<void>, isMonitor = false): void {
+    const abortController = new AbortController()
+    this.#task = { isMonitor, abortController }
+    void work(AbortSignal.any([abortController.signal, this.#shutdown])).finally(() => {
       // A signal with listeners is not garbage-collected as long as it may still abort.
-      end.abort()
-      if (this.#task?.end !== end) return
+      abortController.abort()
+      if (this.#task?.abortController !== abortController) return
       this.#task = undefined
       this.#phase = 'idle'
-      this.observe(this.#state)
+      this.updateReport(this.#state)
       this.#onChange()
     })
   }

@@ -1,9 +1,12 @@
-/** Reads the cohorts of a group, and the stored versions that they refer to. */
+/**
+ * Reads the cohorts of a rollout group, and the stored versions that they refer to. A cohort consists of the participants (agents) that
+ * follow the same paths.
+ */
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { type CohortResult, changesBetween, type KeyChanges } from '../../rollout/confirmed-values.ts'
 import { refusalIn, versionsOf } from '../../rollout/decide.ts'
-import { type Cohort, cohortsInListing, keysOf, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
+import { type Cohort, cohortKeysOf, cohortsInListing, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
 import { loadSettings, type VersionSettings } from '../../rollout/settings.ts'
 
 /** Caches at most three versions for each cohort. Its methods throw ClientError. */
@@ -21,10 +24,10 @@ export class VersionReader {
   }
 
   /** Returns undefined if the version was too large to store, or the cohort no longer refers to it. */
-  async settings(cohort: Cohort, id: string): Promise<VersionSettings | undefined> {
+  async readSettings(cohort: Cohort, id: string): Promise<VersionSettings | undefined> {
     const { directory, state: { round = 0 } = {} } = cohort
     if (this.#cache.get(directory)?.round !== round) {
-      const stored = await readValues(this.#client, directory, this.#signal)
+      const stored = await readStoredVersions(this.#client, directory, this.#signal)
       const versions = new Map(versionsOf(cohort).map((one) => [one, loadSettings(stored, directory, one)]))
       this.#cache.set(directory, { round, versions })
     }
@@ -32,22 +35,22 @@ export class VersionReader {
   }
 
   /** The changes of a version relative to the last good version. */
-  async changes(cohort: Cohort, { id }: Version): Promise<KeyChanges> {
+  async readChanges(cohort: Cohort, { id }: Version): Promise<KeyChanges> {
     if (cohort.state === undefined || cohort.state.good.id === id) return []
-    const [before, after] = [await this.settings(cohort, cohort.state.good.id), await this.settings(cohort, id)]
+    const [before, after] = [await this.readSettings(cohort, cohort.state.good.id), await this.readSettings(cohort, id)]
     return before && after ? changesBetween(before, after) : []
   }
 
-  async results(cohorts: readonly Cohort[]): Promise<readonly CohortResult[]> {
+  async readResults(cohorts: readonly Cohort[]): Promise<readonly CohortResult[]> {
     for (const known of this.#cache.keys())
       if (!cohorts.some(({ directory }) => directory === known)) this.#cache.delete(known)
     const all: CohortResult[] = []
     for (const cohort of cohorts) {
       const { directory, state, stateIndex } = cohort
-      const good = state && (await this.settings(cohort, state.good.id))
+      const good = state && (await this.readSettings(cohort, state.good.id))
       if (state === undefined || good === undefined) continue
       const refusal = refusalIn(cohort)
-      const settings = refusal && (await this.settings(cohort, refusal.version.id))
+      const settings = refusal && (await this.readSettings(cohort, refusal.version.id))
       // An index above the state's own index comes from another cluster.
       const index = state.good.index > stateIndex ? 0 : state.good.index
       all.push({
@@ -64,12 +67,12 @@ export class VersionReader {
 }
 
 /** Reads the keys in which a cohort stores its versions. @throws ClientError */
-export async function readValues(
+export async function readStoredVersions(
   client: Keys,
   directory: string,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, string>> {
-  const { nodes = [] } = await list(client, keysOf(directory).values(''), signal)
+  const { nodes = [] } = await list(client, cohortKeysOf(directory).values(''), signal)
   return new Map(nodes.map(({ key = '', value = '' }) => [key, value]))
 }
 

@@ -1,8 +1,8 @@
 /**
  * Delivers the environment variables and the files of one program as a single configuration.
  *
- * A version reaches the program with one restart or one reload, after all files are written. A restart happens only in the participant's
- * update slot. At any other time all participants would restart at once, for the same reason.
+ * A version reaches the program with one restart or one reload, after all files are written. A restart happens only when the rollout gives
+ * this instance its update slot. At any other time all instances would restart at once, for the same reason.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -11,7 +11,7 @@ import type { Log } from '../../platform/logger.ts'
 import { EnvFollower } from '../env/env-follower.ts'
 import type { DebounceWait } from '../render/duration.ts'
 import type { PathFollower } from '../render/follower.ts'
-import type { KeyConsumer, KeySource, Stager } from '../render/key-source.ts'
+import type { KeyConsumer, KeySource, RolloutGate } from '../render/key-source.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 
@@ -19,10 +19,10 @@ type EnvVariables = Readonly<Record<string, string>>
 
 export interface ConfigurationOptions {
   readonly supervisor: Supervisor
-  readonly group: Stager
+  readonly group: RolloutGate
   readonly prefixes: readonly string[]
   /** The prefixes that need not exist. */
-  readonly optional: readonly string[]
+  readonly optionalPrefixes: readonly string[]
   readonly upcase: boolean
   readonly wait: DebounceWait
   /** The program's other environment variables. Variables from keys override them. */
@@ -34,23 +34,23 @@ export interface ConfigurationOptions {
   readonly log: Log
 }
 
-export class ProgramConfiguration implements Stager, KeyConsumer {
+export class ProgramConfiguration implements RolloutGate, KeyConsumer {
   readonly lastGood = {
-    trust: (isGood: boolean): void => {
-      for (const part of [this.#env, this.#files]) part?.lastGood.trust(isGood)
+    setTrusted: (isTrusted: boolean): void => {
+      for (const part of [this.#env, this.#files]) part?.lastGood.setTrusted(isTrusted)
     },
   }
   readonly #options: ConfigurationOptions
   readonly #env: EnvFollower
   #files: KeyConsumer | undefined
-  #hasFiles = false
+  #areFilesReady = false
   #variables: EnvVariables | undefined
   /** The variables of the last version that reached the program. Undefined until the program has started. */
   #delivered: EnvVariables | undefined
   /** The signals or the restart that changed files still require. */
   readonly #pendingActions = new Set<NodeJS.Signals | 'restart'>()
   #isSwitching = false
-  #refreshes = 0
+  #refreshCount = 0
   #deliveryError: string | undefined
 
   constructor(options: ConfigurationOptions) {
@@ -71,18 +71,18 @@ export class ProgramConfiguration implements Stager, KeyConsumer {
   }
 
   /** Call this once. @param paths The paths that the files use, and the prefixes. */
-  stage(follower: PathFollower, paths: readonly string[], files?: KeyConsumer): KeySource {
+  attach(follower: PathFollower, paths: readonly string[], files?: KeyConsumer): KeySource {
     const { group, supervisor } = this.#options
     this.#files = files
-    this.#hasFiles = files === undefined
-    const keys = group.stage(follower, paths, this)
-    this.#env.follow(follower, keys, supervisor.ending)
+    this.#areFilesReady = files === undefined
+    const keys = group.attach(follower, paths, this)
+    this.#env.follow(follower, keys, supervisor.shutdownSignal)
     return keys
   }
 
   /** Call this when every file has been written once. */
   async filesReady(): Promise<void> {
-    this.#hasFiles = true
+    this.#areFilesReady = true
     await this.#startIfComplete()
   }
 
@@ -100,10 +100,10 @@ export class ProgramConfiguration implements Stager, KeyConsumer {
   async refresh(isOnTrial = false): Promise<void> {
     this.#deliveryError = undefined
     this.#isSwitching = true
-    const refresh = ++this.#refreshes
+    const refresh = ++this.#refreshCount
     await Promise.all([this.#files?.refresh(), this.#env.refresh()])
     // A rollback may have started while this trial was being applied.
-    if (refresh !== this.#refreshes) return
+    if (refresh !== this.#refreshCount) return
     this.#isSwitching = false
     if (this.#delivered === undefined) return this.#startIfComplete()
     // A rollback is delivered even if a part of it fails.
@@ -114,7 +114,7 @@ export class ProgramConfiguration implements Stager, KeyConsumer {
   }
 
   async #startIfComplete(): Promise<void> {
-    if (this.#delivered === undefined && this.#variables !== undefined && this.#hasFiles && !this.#isSwitching)
+    if (this.#delivered === undefined && this.#variables !== undefined && this.#areFilesReady && !this.#isSwitching)
       await this.#deliver()
   }
 

@@ -1,5 +1,6 @@
 /**
- * Multiplexes everything that a process follows onto one stream: its configuration, its rollout group and its drains.
+ * Multiplexes everything that a process follows onto one stream: its configuration, its rollout group, and the keys that mark its instances
+ * as drained.
  *
  * When a subscriber is added or removed, all paths are read again. Subscribers must consume a view without waiting for anything, since they
  * block the others.
@@ -67,7 +68,7 @@ export class SharedStream implements FeedSource {
     const subscribers = [...this.#subscribers]
     const paths = [...new Set(subscribers.flatMap((subscriber) => [...subscriber.paths]))]
     const onRefused = (path: string, error: ClientError): void => {
-      for (const subscriber of subscribers) subscriber.refuse(path, error)
+      for (const subscriber of subscribers) subscriber.handleRefusedPath(path, error)
     }
     const options = { quorum: true, signal, onRefused, charsMax: CHARS_MAX }
     let isRestart = true
@@ -88,7 +89,7 @@ class StreamSubscriber {
   /** Paths that the server has refused are removed. */
   readonly paths: Set<string>
   readonly #options: FollowTogetherOptions
-  #pending: { readonly views: ViewsByPath; readonly taken: () => void } | undefined
+  #pending: { readonly views: ViewsByPath; readonly onConsumed: () => void } | undefined
   #ended: { readonly error: unknown } | undefined
   #wake: () => void = () => {}
 
@@ -106,7 +107,7 @@ class StreamSubscriber {
         if (this.#pending === undefined) await new Promise<void>((resolve) => (this.#wake = resolve))
         else {
           yield this.#pending.views
-          this.#pending.taken()
+          this.#pending.onConsumed()
           this.#pending = undefined
         }
       }
@@ -122,13 +123,13 @@ class StreamSubscriber {
     const own = [...all].filter(([path]) => this.paths.has(path))
     if (own.length === 0 || this.#ended !== undefined) return
     const views = new Map(own.map(([path, view]) => [path, isRestart ? { ...view, isRestart } : view]))
-    await new Promise<void>((taken) => {
-      this.#pending = { views, taken }
+    await new Promise<void>((onConsumed) => {
+      this.#pending = { views, onConsumed }
       this.#wake()
     })
   }
 
-  refuse(path: string, error: ClientError): void {
+  handleRefusedPath(path: string, error: ClientError): void {
     if (!this.paths.delete(path)) return
     try {
       if (this.#options.onRefused === undefined) throw error
@@ -141,7 +142,7 @@ class StreamSubscriber {
 
   end(error?: unknown): void {
     this.#ended ??= { error }
-    this.#pending?.taken()
+    this.#pending?.onConsumed()
     this.#wake()
   }
 }

@@ -6,7 +6,7 @@ import { RenderError } from '../render/errors.ts'
 import type { FeedSource } from '../render/feed.ts'
 import { targetsChild } from '../render/reload.ts'
 import { SYSTEM_RESOLVER } from '../render/system-resolver.ts'
-import { findLivePath } from '../rollout/staged-keys.ts'
+import { findLivePath } from '../rollout/versioned-keys.ts'
 import type { ConfigurationOptions, ProgramConfiguration } from './configuration.ts'
 
 /**
@@ -38,7 +38,7 @@ export function followTemplates(
     source,
     cache,
     log,
-    stager: configuration,
+    rolloutGate: configuration,
     extraPaths: prefixes,
     load: () => directory,
     settings: {
@@ -53,5 +53,5 @@ export function followTemplates(
     },
   })
   void agent.ready.then(() => configuration.filesReady())
-  return agent.follow(supervisor.ending)
+  return agent.follow(supervisor.shutdownSignal)
 }

@@ -1,4 +1,7 @@
-/** The `ServiceListing` of a supervisor that registers its program itself, through a registration agent. */
+/**
+ * The `ServiceListing` of a supervisor that registers its program itself, through a registration agent. It puts the program's address into
+ * service discovery, and takes it out.
+ */
 import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ListingState } from '../../lifecycle/types.ts'
@@ -16,12 +19,12 @@ export function agentListing(agent: Agent, deregisters: boolean, check?: HealthC
   return {
     async publish(state: ListingState) {
       if (state.kind === 'deregister') return void (await agent.close(deregisters, state.crash))
-      const named = check && { check: checkName(check.target) }
+      const checkField = check && { check: checkName(check.target) }
       if (state.kind === 'unlist')
-        agent.override({ status: state.status, reason: state.reason, ...(state.isByCheck && named) })
-      else if (state.warning === undefined) agent.override(undefined)
-      else agent.override({ status: 'warning', reason: state.warning, ...named })
-      await agent.settled()
+        agent.overrideStatus({ status: state.status, reason: state.reason, ...(state.isByCheck && checkField) })
+      else if (state.warning === undefined) agent.overrideStatus(undefined)
+      else agent.overrideStatus({ status: 'warning', reason: state.warning, ...checkField })
+      await agent.untilStored()
     },
   }
 }

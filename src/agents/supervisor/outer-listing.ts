@@ -16,7 +16,7 @@ export class OuterListing implements ServiceListing {
   readonly #socketPath: string
   readonly #log: AgentLog
   #request: ClientRequest | undefined
-  #held: Promise<void> | undefined
+  #holdGranted: Promise<void> | undefined
 
   constructor(socketPath: string, log: AgentLog) {
     this.#socketPath = socketPath
@@ -26,29 +26,29 @@ export class OuterListing implements ServiceListing {
   /** The outer agent itself initiates a stop and detects a crash, so `deregister` needs no hold. */
   async publish({ kind }: ListingState): Promise<void> {
     if (kind === 'unlist') {
-      this.#held ??= this.#hold()
-      return this.#held
+      this.#holdGranted ??= this.#requestHold()
+      return this.#holdGranted
     }
     if (kind === 'deregister') return
     this.#request?.destroy()
-    this.#request = this.#held = undefined
+    this.#request = this.#holdGranted = undefined
   }
 
-  #hold(): Promise<void> {
+  #requestHold(): Promise<void> {
     return new Promise((resolve) => {
-      const own = request({ socketPath: this.#socketPath, method: 'POST', path: '/hold', agent: false })
-      this.#request = own
-      own.on('socket', (socket) => socket.unref())
-      own.on('response', () => resolve())
-      own.on('error', ({ message: reason }) => {
-        if (own === this.#request)
+      const holdRequest = request({ socketPath: this.#socketPath, method: 'POST', path: '/hold', agent: false })
+      this.#request = holdRequest
+      holdRequest.on('socket', (socket) => socket.unref())
+      holdRequest.on('response', () => resolve())
+      holdRequest.on('error', ({ message: reason }) => {
+        if (holdRequest === this.#request)
           this.#log.warn(
             { reason },
             'cannot reach muster register, so the address stays listed: use muster run instead',
           )
         resolve()
       })
-      own.end()
+      holdRequest.end()
     })
   }
 }

@@ -3,9 +3,9 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { printable } from '../../platform/printable.ts'
 import { needsOwnGroup, ProcessTree } from '../../platform/process-tree.ts'
-import { writeError } from '../../platform/standard-error.ts'
+import { writeStderr } from '../../platform/standard-error.ts'
 
-const STATUS = { cannotRun: 126, notFound: 127, bySignal: 128 } as const
+const EXIT_STATUS = { cannotRun: 126, notFound: 127, bySignal: 128 } as const
 const LEFTOVER_MS_DEFAULT = 30_000
 
 export interface ProgramOptions {
@@ -35,8 +35,8 @@ export class Program {
   /** @param env The program's complete environment. */
   constructor(options: ProgramOptions, env: NodeJS.ProcessEnv) {
     this.exited = this.#run(options, env).catch((error: NodeJS.ErrnoException) => {
-      writeError(`muster: cannot run ${printable(`${options.label ?? `"${options.argv[0]}"`}: ${error.message}`)}\n`)
-      return error.code === 'ENOENT' ? STATUS.notFound : STATUS.cannotRun
+      writeStderr(`muster: cannot run ${printable(`${options.label ?? `"${options.argv[0]}"`}: ${error.message}`)}\n`)
+      return error.code === 'ENOENT' ? EXIT_STATUS.notFound : EXIT_STATUS.cannotRun
     })
   }
 
@@ -59,9 +59,11 @@ export class Program {
     this.#tree = tree
     const status = await new Promise<number>((resolve, reject) => {
       child.on('error', reject)
-      child.once('exit', (code, signal) => resolve(code ?? STATUS.bySignal + (signal ? constants.signals[signal] : 0)))
+      child.once('exit', (code, signal) =>
+        resolve(code ?? EXIT_STATUS.bySignal + (signal ? constants.signals[signal] : 0)),
+      )
     })
-    if (tree?.isEnding === true) await tree.waitForExit(leftoverMs)
+    if (tree?.isStopping === true) await tree.waitForExit(leftoverMs)
     else if (isService) await tree?.waitForExit(0)
     this.#tree = undefined
     return status
@@ -84,7 +86,7 @@ export function forwardSignal(tree: ProcessTree | undefined, signal: NodeJS.Sign
   try {
     tree?.signal(signal)
   } catch (error) {
-    writeError(`muster: ${cannotSignalMessage(error as Error)}\n`)
+    writeStderr(`muster: ${cannotSignalMessage(error as Error)}\n`)
   }
 }
 

@@ -13,13 +13,13 @@ const QUIT_WAIT_MS = 5_000
 const CONNECT_MS_MAX = 2_000
 
 export async function forwardQuitSignal(supervisor: Supervisor, agent: Agent): Promise<void> {
-  const instances = agent.undrained.filter(({ proto }) => proto === 'tcp')
+  const instances = agent.undrainedInstances.filter(({ proto }) => proto === 'tcp')
   const release = new AbortController()
-  await supervisor.hold(release.signal)
+  await supervisor.keepUnlisted(release.signal)
   supervisor.forwardSignal('SIGQUIT')
-  await pause(QUIT_WAIT_MS, supervisor.ending)
+  await pause(QUIT_WAIT_MS, supervisor.shutdownSignal)
   // If the supervisor has a health check, that check decides whether the program is listed again.
-  if (supervisor.settings.check !== 'always' && !supervisor.ending.aborted) {
+  if (supervisor.settings.check !== 'always' && !supervisor.shutdownSignal.aborted) {
     await Promise.allSettled(
       instances.map(async ({ name, id, host, port }) => {
         const { status } = await checkTcp(host, port, AbortSignal.timeout(CONNECT_MS_MAX))

@@ -1,4 +1,7 @@
-/** Performs the actions that `Lifecycle` returns. It owns the process, the health check, the listing in service discovery and the timer. */
+/**
+ * Runs one program, and performs the actions that `Lifecycle` returns. It owns the process, the health check, the timer and the listing. A
+ * program is "listed" while its address is in service discovery.
+ */
 import process from 'node:process'
 import { Lifecycle } from '../../lifecycle/lifecycle.ts'
 import {
@@ -12,7 +15,7 @@ import {
 } from '../../lifecycle/types.ts'
 import { printable } from '../../platform/printable.ts'
 import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
-import { writeError } from '../../platform/standard-error.ts'
+import { writeStderr } from '../../platform/standard-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
@@ -22,12 +25,12 @@ import { forwardSignal, Program, type ProgramOptions } from './program.ts'
 
 const DEFAULTS: LifecycleSettings = {
   check: 'none',
-  startMs: NEVER,
-  unlistMs: NEVER,
+  startTimeoutMs: NEVER,
+  unlistTimeoutMs: NEVER,
   lingerMs: 0,
   stopSignal: 'SIGTERM',
-  killMs: NEVER,
-  abandonMs: 5_000,
+  killTimeoutMs: NEVER,
+  abandonTimeoutMs: 5_000,
 }
 
 /** Publishes the program's state in service discovery. */
@@ -51,15 +54,15 @@ export interface SupervisorOptions {
 export class Supervisor {
   /** The complete environment for the next start. */
   env: NodeJS.ProcessEnv = process.env
-  /** Whether a program that exits now can expect another version. If not, the supervisor ends. */
+  /** Whether another version of the configuration may fix a program that exits now. If not, the supervisor ends. */
   mayRecover: () => boolean = () => false
   /** Called first when the program fails by itself. Returns true if the callee will restart the program. */
-  rescue: (status: number) => boolean = () => false
+  tryRecoverFromCrash: (status: number) => boolean = () => false
   readonly settings: LifecycleSettings
   readonly #options: SupervisorOptions
   readonly #lifecycle: Lifecycle
   readonly #ended = Promise.withResolvers<number>()
-  readonly #ending = new AbortController()
+  readonly #shutdown = new AbortController()
   /** Each is called after every step. */
   readonly #waiters = new Set<() => void>()
   #program: Program | undefined
@@ -68,8 +71,8 @@ export class Supervisor {
   #publishing: Promise<void> | undefined
   #onTrialResult: ((failure: string | undefined) => void) | undefined
   #signalError: Error | undefined
-  #holds = 0
-  #starts = 0
+  #unlistRequests = 0
+  #startCount = 0
 
   constructor(options: SupervisorOptions = {}) {
     this.#options = options
@@ -83,8 +86,8 @@ export class Supervisor {
   }
 
   /** Aborts as soon as it is certain that the supervisor will end. */
-  get ending(): AbortSignal {
-    return this.#ending.signal
+  get shutdownSignal(): AbortSignal {
+    return this.#shutdown.signal
   }
 
   /** False if the program runs elsewhere. */
@@ -109,8 +112,8 @@ export class Supervisor {
     return this.#lifecycle.vitals(performance.now())
   }
 
-  get starts(): number {
-    return this.#starts
+  get startCount(): number {
+    return this.#startCount
   }
 
   /** Starts or restarts the program. Concurrent calls share one restart. @throws Error if we lack permission to signal it. */
@@ -122,14 +125,14 @@ export class Supervisor {
   }
 
   /** Resolves when the program has started and passed its check. */
-  async listed(): Promise<void> {
+  async waitUntilListed(): Promise<void> {
     await this.#until(() => this.isListed)
   }
 
   /** @returns false if the program exited or restarted before it was ready for a signal. @throws Error if we lack permission to signal it. */
   async reload(signal: NodeJS.Signals): Promise<boolean> {
     const program = this.#program
-    await this.#until(() => !this.#lifecycle.isTooYoungToReload)
+    await this.#until(() => !this.#lifecycle.isInReloadGracePeriod)
     if (program !== this.#program || this.#lifecycle.phase !== 'running') return false
     program?.tree?.notify(signal)
     return true
@@ -141,8 +144,8 @@ export class Supervisor {
   }
 
   /**
-   * Starts a trial of the newest version, replacing any earlier trial. @returns the reason of a failure, or undefined if the trial passed
-   * or the signal aborted.
+   * Starts a trial of the newest configuration, replacing any earlier trial: the program must become healthy, and stay so for `settleMs`.
+   * @returns the reason of a failure, or undefined if the trial passed or the signal aborted.
    */
   runTrial(settleMs: number, signal: AbortSignal): Promise<string | undefined> {
     const { promise, resolve } = Promise.withResolvers<string | undefined>()
@@ -158,11 +161,11 @@ export class Supervisor {
   }
 
   /** Keeps the program unlisted until `release` aborts. Resolves when clients have had time to notice. */
-  async hold(release: AbortSignal): Promise<void> {
+  async keepUnlisted(release: AbortSignal): Promise<void> {
     if (release.aborted) return
     const count = (change: number): void => {
-      this.#holds += change
-      this.#step({ kind: 'hold', isHeld: this.#holds > 0 })
+      this.#unlistRequests += change
+      this.#step({ kind: 'hold', isHeld: this.#unlistRequests > 0 })
     }
     release.addEventListener('abort', () => count(-1), { once: true })
     count(1)
@@ -171,13 +174,13 @@ export class Supervisor {
 
   /** Stops the program permanently. @returns `done`. */
   stop(request: StopRequest = {}): Promise<number> {
-    if (request.isDelivered === true) this.#program?.tree?.expectEnd()
+    if (request.isAlreadySignalled === true) this.#program?.tree?.markStopping()
     this.#step({ kind: 'stop', ...request })
     return this.done
   }
 
   /** Forces the stop, when an operator requests it a second time. */
-  force(signal: NodeJS.Signals): void {
+  forceStop(signal: NodeJS.Signals): void {
     this.#step({ kind: 'force', signal })
   }
 
@@ -189,7 +192,7 @@ export class Supervisor {
     const waitMs = Math.max(1, this.#lifecycle.dueMs - performance.now())
     if (waitMs !== NEVER) this.#timer = setTimeout(() => this.#step({ kind: 'tick' }), Math.min(waitMs, TIMER_MS_MAX))
     for (const waiter of this.#waiters) waiter()
-    if (this.#lifecycle.isEnding) this.#ending.abort()
+    if (this.#lifecycle.isEnding) this.#shutdown.abort()
   }
 
   /** @returns an input to process immediately, if any. */
@@ -209,7 +212,7 @@ export class Supervisor {
         return void this.#checker?.checkNow()
       case 'stop checks':
         return void this.#checker?.close()
-      case 'verdict':
+      case 'trialEnded':
         return void this.#onTrialResult?.(output.failure)
       case 'end':
         this.#program?.abandon()
@@ -221,26 +224,30 @@ export class Supervisor {
 
   #launch(): void {
     const { program } = this.#options
-    this.#starts += 1
+    this.#startCount += 1
     this.#program = program && new Program(program, this.env)
     void this.#program?.exited.then((status) => {
       const hasFailed = status !== 0 && !this.#lifecycle.isStartPending && !this.#lifecycle.isEnding
-      this.#step({ kind: 'exited', status, mayRecover: (hasFailed && this.rescue(status)) || this.mayRecover() })
+      this.#step({
+        kind: 'exited',
+        status,
+        mayRecover: (hasFailed && this.tryRecoverFromCrash(status)) || this.mayRecover(),
+      })
     })
   }
 
   #signal(signal: NodeJS.Signals): LifecycleInput | undefined {
     if (this.#program === undefined) return { kind: 'exited', status: 0, mayRecover: false }
     try {
-      this.#program.tree?.end(signal)
+      this.#program.tree?.terminate(signal)
       return undefined
     } catch (error) {
       const { message } = error as Error
-      const seconds = this.settings.abandonMs / 1000
+      const seconds = this.settings.abandonTimeoutMs / 1000
       const text =
         this.#options.signalErrorMessage?.(error as Error) ??
         `${message}: waiting until it ends, for ${seconds} s at most`
-      if (this.#lifecycle.isEnding) writeError(`muster: ${printable(text)}\n`)
+      if (this.#lifecycle.isEnding) writeStderr(`muster: ${printable(text)}\n`)
       else this.#signalError = error as Error
       return { kind: 'signal refused' }
     }

@@ -50,18 +50,18 @@ export async function applyEvents(events: readonly QueuedEvent[], options: Apply
   for (const queued of events) {
     const key = queued.event.node.key ?? '/'
     // Deleting an ancestor deletes the whole subtree.
-    const isAbove = isRemoval(queued.event) && (key === '/' || paths.from.startsWith(`${key}/`))
-    const path = isAbove ? paths.to : paths.toTarget(key)
+    const removesAncestor = isRemoval(queued.event) && (key === '/' || paths.from.startsWith(`${key}/`))
+    const path = removesAncestor ? paths.to : paths.toTarget(key)
     counts.events += 1
     if (path === undefined || path === '/') continue
-    if (isAbove || isDirectory(queued.event)) {
+    if (removesAncestor || isDirectory(queued.event)) {
       await flush()
       await applyToDirectory(path, queued, options)
       continue
     }
     // A key that was set and then deleted leaves its parent directories behind, so both events must be applied.
-    const isUndone = batch.has(path) && isRemoval(queued.event)
-    if (batch.size >= BATCH_KEYS_MAX || isUndone || hasAncestor(batch, path)) await flush()
+    const removesBatchedKey = batch.has(path) && isRemoval(queued.event)
+    if (batch.size >= BATCH_KEYS_MAX || removesBatchedKey || hasAncestor(batch, path)) await flush()
     batch.set(path, queued)
   }
   await flush()
@@ -100,8 +100,8 @@ async function applyToDirectory(path: string, queued: QueuedEvent, options: Appl
     await target.remove(path, { dir: true, recursive: true })
     return
   }
-  const shouldRemove = (slot: number): boolean => table.has(slot, NodeFlag.imported)
-  await removeWritten(targetTree.below(path), { target, table, ttls, counts, concurrency, shouldRemove })
+  const shouldRemove = (slot: number): boolean => table.hasFlag(slot, NodeFlag.imported)
+  await removeWritten(targetTree.nodesBelow(path), { target, table, ttls, counts, concurrency, shouldRemove })
 }
 
 /** Records a node that is about to be written. */
@@ -114,8 +114,8 @@ function recordWrite(node: TreeNode, { table, ttls }: ApplyOptions): void {
 function nodeOf(path: string, { event, arrivedMs }: QueuedEvent): TreeNode {
   const { value = '', expiration, ttl = 0 } = event.node
   const dir = isDirectory(event)
-  const sinceS = Math.floor((performance.now() - arrivedMs) / 1000)
-  const ttlSeconds = expiration === undefined ? undefined : ttl <= 0 ? ttl : Math.max(1, ttl - sinceS)
+  const ageSeconds = Math.floor((performance.now() - arrivedMs) / 1000)
+  const ttlSeconds = expiration === undefined ? undefined : ttl <= 0 ? ttl : Math.max(1, ttl - ageSeconds)
   return { path, dir, value: dir ? '' : value, ttlSeconds }
 }
 

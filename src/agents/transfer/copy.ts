@@ -15,7 +15,7 @@ import { WorkerPool } from './worker-pool.ts'
 import { removeWritten } from './written-keys.ts'
 
 /** TTLs that differ by no more than this count as equal. They are rounded up to whole seconds, and read at different moments. */
-const TTL_SLACK_S = 2
+const TTL_TOLERANCE_S = 2
 
 export interface CopyTreeOptions {
   readonly source: ReadableTree
@@ -41,7 +41,7 @@ export interface CopyTreeOptions {
  */
 export async function copyTree(options: CopyTreeOptions): Promise<number> {
   const { table, source, counts, signal } = options
-  table.unmarkAll(NodeFlag.target | NodeFlag.source | NodeFlag.directory)
+  table.clearFlagOnAll(NodeFlag.target | NodeFlag.source | NodeFlag.directory)
   const targetHasData = await readTarget(options)
   const workers = new WorkerPool(options.concurrency)
   const listing = await source.list(signal)
@@ -86,7 +86,7 @@ async function readTarget({ targetTree, table, signal }: CopyTreeOptions): Promi
   for await (const batch of nodes) {
     for (const node of batch) {
       const slot = table.put(hashPath(node.path), hashNode(node))
-      table.mark(slot, NodeFlag.target | (node.dir ? NodeFlag.directory : 0))
+      table.setFlag(slot, NodeFlag.target | (node.dir ? NodeFlag.directory : 0))
       table.setExpiry(slot, expiryOf(node))
       hasData ||= isData(node)
     }
@@ -104,20 +104,20 @@ async function copyNode(
   const path = hashPath(node.path)
   const content = hashNode(node)
   let slot = table.find(path)
-  const isThere = slot >= 0 && table.has(slot, NodeFlag.target)
-  const wasDirectory = isThere && table.has(slot, NodeFlag.directory)
+  const existsAtTarget = slot >= 0 && table.hasFlag(slot, NodeFlag.target)
+  const wasDirectory = existsAtTarget && table.hasFlag(slot, NodeFlag.directory)
   if (node.ttlSeconds !== undefined && node.ttlSeconds <= 0) {
     // The node has expired, and the source is about to remove it. Its copy at the target expires too.
-    if (slot >= 0) table.mark(slot, NodeFlag.source)
+    if (slot >= 0) table.setFlag(slot, NodeFlag.source)
     counts.expired += 1
     return
   }
   if (node.ttlSeconds === undefined) ttls?.forget(node.path)
   else ttls?.track(node.path, node.ttlSeconds)
-  const isEqual = isThere && table.hasContent(slot, content)
-  const hasSameExpiry = isEqual && Math.abs(table.expiry(slot) - expiryOf(node)) <= TTL_SLACK_S
-  if (!isThere || !isEqual) slot = table.put(path, content)
-  table.mark(slot, NodeFlag.source | NodeFlag.imported)
+  const isEqual = existsAtTarget && table.hasContent(slot, content)
+  const hasSameExpiry = isEqual && Math.abs(table.expiry(slot) - expiryOf(node)) <= TTL_TOLERANCE_S
+  if (!existsAtTarget || !isEqual) slot = table.put(path, content)
+  table.setFlag(slot, NodeFlag.source | NodeFlag.imported)
   table.setExpiry(slot, expiryOf(node))
   if (isEqual && hasSameExpiry) {
     counts.equal += 1
@@ -132,11 +132,11 @@ async function copyNode(
     })
     return
   }
-  if (isThere && wasDirectory && !node.dir) {
+  if (existsAtTarget && wasDirectory && !node.dir) {
     blockedByDirs.push(node)
     return
   }
-  if (isThere && node.dir && !wasDirectory) {
+  if (existsAtTarget && node.dir && !wasDirectory) {
     // A directory replaces a key. Nothing below it may be written until that is done.
     await workers.drain()
     if (await target.put(node)) counts.written += 1
@@ -155,7 +155,7 @@ async function removeGone(options: CopyTreeOptions): Promise<void> {
   if (table.count(mirror ? NodeFlag.target : NodeFlag.target | NodeFlag.imported, NodeFlag.source) === 0) return
   const { nodes } = await targetTree.list(signal)
   const shouldRemove = (slot: number): boolean =>
-    (mirror || table.has(slot, NodeFlag.imported)) && !table.has(slot, NodeFlag.source)
+    (mirror || table.hasFlag(slot, NodeFlag.imported)) && !table.hasFlag(slot, NodeFlag.source)
   await removeWritten(nodes, { target, table, ttls, counts, concurrency, shouldRemove })
 }
 

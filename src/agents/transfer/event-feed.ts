@@ -42,35 +42,35 @@ export interface EventFeedOptions {
 /** Reads until the signal aborts or the history is lost. */
 export class EventFeed {
   readonly #options: EventFeedOptions
-  #next: number
-  #head: number
+  #nextIndex: number
+  #newestKnownIndex: number
 
   constructor(options: EventFeedOptions) {
     this.#options = options
-    this.#next = options.fromIndex
-    this.#head = options.fromIndex
+    this.#nextIndex = options.fromIndex
+    this.#newestKnownIndex = options.fromIndex
   }
 
   /** Every event before this index has been queued. */
   get nextIndex(): number {
-    return this.#next
+    return this.#nextIndex
   }
 
   /** The number of source indexes that are known to exist, but have not been read. */
-  get behind(): number {
-    return Math.max(0, this.#head - this.#next)
+  get lag(): number {
+    return Math.max(0, this.#newestKnownIndex - this.#nextIndex)
   }
 
   /** @throws TransferError if the source stays unreachable; ApiError if it denies access. */
   async run(signal: AbortSignal): Promise<void> {
     const { queue } = this.#options
-    while (!signal.aborted && queue.lost === undefined) {
+    while (!signal.aborted && queue.lossReason === undefined) {
       try {
         await this.#pollRange(signal)
       } catch (error) {
         if (signal.aborted) return
         if (!(error instanceof ApiError) || error.code !== 401) throw error
-        queue.markLost(`the source keeps no history from index ${this.#next} on: ${error.reason}`)
+        queue.markLost(`the source keeps no history from index ${this.#nextIndex} on: ${error.reason}`)
       }
     }
   }
@@ -78,18 +78,18 @@ export class EventFeed {
   /** Polls one range of indexes. */
   async #pollRange(signal: AbortSignal): Promise<void> {
     const { source, path, retry, pollMs = POLL_MS } = this.#options
-    const from = this.#next
-    const width = Math.min(Math.max(this.#head - from + 1, 1), CONCURRENT_POLLS_MAX)
+    const from = this.#nextIndex
+    const pollCount = Math.min(Math.max(this.#newestKnownIndex - from + 1, 1), CONCURRENT_POLLS_MAX)
     const roundEnd = new AbortController()
     const combinedSignal = AbortSignal.any([signal, roundEnd.signal])
     const poll = (waitIndex: number): Promise<PollResult> =>
       retry.run(() => source.poll(path, { recursive: true, waitIndex, pollMs, signal: combinedSignal }))
-    const polls = Array.from({ length: width }, (_, at) => poll(from + at))
+    const polls = Array.from({ length: pollCount }, (_, at) => poll(from + at))
     for (const each of polls) each.catch(() => undefined)
     try {
       for (const [at, each] of polls.entries()) {
         // An earlier poll returned an event at or beyond this index, so this poll would return the same one.
-        if (this.#next > from + at) continue
+        if (this.#nextIndex > from + at) continue
         if (!(await this.#handlePoll(from + at, await each, signal))) return
       }
     } finally {
@@ -102,21 +102,21 @@ export class EventFeed {
     const { queue, onEvent } = this.#options
     const { event } = polled
     if (event === undefined) {
-      this.#next = Math.max(this.#next, polled.index + 1)
-      this.#head = Math.max(this.#head, polled.index)
+      this.#nextIndex = Math.max(this.#nextIndex, polled.index + 1)
+      this.#newestKnownIndex = Math.max(this.#newestKnownIndex, polled.index)
       if (polled.closed) await pause(CLOSED_PAUSE_MS, signal)
       return false
     }
     const index = event.node.modifiedIndex ?? 0
-    this.#head = Math.max(this.#head, polled.index, index)
-    const unseen = Math.max(waitIndex, polled.index + 1)
-    if (index > unseen) {
+    this.#newestKnownIndex = Math.max(this.#newestKnownIndex, polled.index, index)
+    const firstUnreadIndex = Math.max(waitIndex, polled.index + 1)
+    if (index > firstUnreadIndex) {
       // The event arrived while the poll waited. The skipped indexes may be changes to hidden keys, so read them from the history.
-      this.#next = unseen
+      this.#nextIndex = firstUnreadIndex
       return false
     }
-    if (index >= this.#next) {
-      this.#next = index + 1
+    if (index >= this.#nextIndex) {
+      this.#nextIndex = index + 1
       onEvent(event)
       queue.push(event, index)
     }

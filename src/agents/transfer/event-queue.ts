@@ -23,7 +23,7 @@ export interface QueuedEvent {
 export class EventQueue {
   #events: QueuedEvent[] = []
   #bytes = 0
-  #lost: string | undefined
+  #lossReason: string | undefined
   #wake: (() => void) | undefined
   readonly #eventsMax: number
   readonly #bytesMax: number
@@ -38,12 +38,12 @@ export class EventQueue {
   }
 
   /** A short reason why events were lost, or undefined if none were. */
-  get lost(): string | undefined {
-    return this.#lost
+  get lossReason(): string | undefined {
+    return this.#lossReason
   }
 
   push(event: EventJson, index: number): void {
-    if (this.#lost !== undefined) return
+    if (this.#lossReason !== undefined) return
     const kept = trimEvent(event)
     this.#events.push({ event: kept, index, arrivedMs: performance.now() })
     this.#bytes += EVENT_BYTES + 2 * ((kept.node.key?.length ?? 0) + (kept.node.value?.length ?? 0))
@@ -55,14 +55,14 @@ export class EventQueue {
 
   /** Drops the queued events, and ignores all later ones. */
   markLost(why: string): void {
-    this.#lost ??= why
+    this.#lossReason ??= why
     this.#events = []
     this.#bytes = 0
     this.#wake?.()
   }
 
   /** Removes and returns all queued events. */
-  take(): readonly QueuedEvent[] {
+  takeAll(): readonly QueuedEvent[] {
     const taken = this.#events
     this.#events = []
     this.#bytes = 0
@@ -70,8 +70,8 @@ export class EventQueue {
   }
 
   /** Waits at most `ms` for an event or a loss. */
-  async changed(ms: number): Promise<void> {
-    if (this.#events.length > 0 || this.#lost !== undefined) return
+  async waitForChange(ms: number): Promise<void> {
+    if (this.#events.length > 0 || this.#lossReason !== undefined) return
     await new Promise<void>((done) => {
       const timer = setTimeout(done, ms)
       this.#wake = () => {

@@ -1,11 +1,12 @@
 /**
- * Writes the tree of a cluster as JSON lines, with backpressure from the output stream. `file-format.ts` defines the lines.
+ * Writes the tree of a cluster as JSON lines, with backpressure from the output stream. `file-format.ts` defines the lines. The header
+ * field `founding` is the id of the cluster incarnation, which is new each time a cluster is bootstrapped.
  */
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import { isWithin } from '../../document/node.ts'
-import { discontinuity } from '../../platform/lineage.ts'
-import type { GuestRead } from './exposure.ts'
+import { describeDiscontinuity } from '../../platform/lineage.ts'
+import type { GuestReadPatterns } from './exposure.ts'
 import { type ExportHeader, footerLine, headerLine, nodeLine } from './file-format.ts'
 import { readHeader } from './file-tree.ts'
 import { hashNode, NodeSetDigest } from './fingerprint.ts'
@@ -18,11 +19,11 @@ const CHUNK_CHARS = 64 * 1024
 export interface ExportOptions {
   readonly source: ReadableTree
   readonly prefix: string
-  /** Whether `source` lists all hidden keys. */
+  /** Whether `source` lists all hidden keys. The header records this under the same name. */
   readonly hidden: boolean
   /** Whether the cluster has authentication enabled. The file records that, but contains no users. */
   readonly auth?: boolean
-  readonly guestRead?: GuestRead
+  readonly guestRead?: GuestReadPatterns
   readonly founding?: string | undefined
   readonly out: Writable
   readonly report: ProgressReporter
@@ -38,12 +39,23 @@ export interface ExportResult {
 
 /** Writes the whole export, and leaves `out` open. @throws ClientError; TransferError; the signal's reason; errors of `out`. */
 export async function exportTree(options: ExportOptions): Promise<ExportResult> {
-  const { source, prefix, hidden, auth = false, guestRead, founding, out, counts, report, signal } = options
+  const {
+    source,
+    prefix,
+    hidden,
+    auth = false,
+    guestRead,
+    founding: incarnation,
+    out,
+    counts,
+    report,
+    signal,
+  } = options
   const { index, clusterId, nodes } = await source.list(signal)
   const takenAtMs = Date.now()
   const digest = new NodeSetDigest()
   report.phase('writing')
-  const header = { clusterId, founding, index, takenAtMs, prefix, hidden, auth, guestRead }
+  const header = { clusterId, founding: incarnation, index, takenAtMs, prefix, hidden, auth, guestRead }
   let text = headerLine(header)
   for await (const batch of nodes) {
     signal.throwIfAborted()
@@ -67,5 +79,5 @@ export async function reasonNotToOverwrite(file: string, header: ExportHeader): 
   const old = await readHeader(file).catch(() => undefined)
   if (old === undefined) return `${file} was no export that this release reads`
   if (!isWithin(header.prefix, old.prefix)) return `the prefix changed from ${old.prefix} to ${header.prefix}`
-  return old.hidden && !header.hidden ? 'the new export may lack hidden keys' : discontinuity(old, header)
+  return old.hidden && !header.hidden ? 'the new export may lack hidden keys' : describeDiscontinuity(old, header)
 }

@@ -8,7 +8,7 @@ import { TransferError } from './errors.ts'
 import type { PathMap } from './tree.ts'
 
 /** The key patterns that a client without a login or a certificate may read. Undefined if they are unknown. */
-export type GuestRead = readonly string[] | undefined
+export type GuestReadPatterns = readonly string[] | undefined
 
 export const ALL_KEYS = ['*'] as const
 
@@ -16,7 +16,7 @@ export const ALL_KEYS = ['*'] as const
 const ANY_SUFFIX = '\0'
 
 /** Unknown permissions are assumed to be the worst case. @throws TransferError */
-export function refuseExposure(source: GuestRead, target: GuestRead, paths: PathMap): void {
+export function assertNoExposure(source: GuestReadPatterns, target: GuestReadPatterns, paths: PathMap): void {
   const exposed = readableAt(target ?? ALL_KEYS, paths.to).find((path) => {
     const from = paths.toSource(path) ?? paths.from
     return !source?.some((pattern) => covers(pattern, from))

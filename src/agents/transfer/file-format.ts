@@ -18,7 +18,7 @@
 import { JsonTokens } from '../../platform/json-tokens.ts'
 import type { StateOrigin } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
-import { ALL_KEYS, type GuestRead } from './exposure.ts'
+import { ALL_KEYS, type GuestReadPatterns } from './exposure.ts'
 import type { TreeNode } from './tree.ts'
 
 /** The version that is written, and the newest that is read. */
@@ -37,7 +37,7 @@ export interface ExportHeader extends StateOrigin {
   readonly hidden: boolean
   /** Whether the cluster had authentication enabled. Users and roles are not in the file. */
   readonly auth: boolean
-  readonly guestRead: GuestRead
+  readonly guestRead: GuestReadPatterns
 }
 
 export interface ExportFooter {
@@ -78,7 +78,7 @@ export function parseHeader(line: string): ExportHeader {
   }
   const fields = parseLine(line, 1)
   if (fields['muster'] !== 'export') throw damagedExportError('the first line is not that of a muster export')
-  const { version, clusterId, founding, index, takenAt, prefix, hidden, auth, guestRead } = fields
+  const { version, clusterId, founding: incarnation, index, takenAt, prefix, hidden, auth, guestRead } = fields
   if (typeof version !== 'number' || version > FORMAT_VERSION) {
     const message = `the file has format ${version}, this muster reads up to ${FORMAT_VERSION}`
     throw new TransferError('MUSTER_EXPORT_NEWER', message)
@@ -87,7 +87,7 @@ export function parseHeader(line: string): ExportHeader {
   if (Number.isNaN(takenAtMs) || typeof prefix !== 'string') throw damagedExportError('line 1 lacks takenAt or prefix')
   return {
     clusterId: String(clusterId ?? ''),
-    founding: typeof founding === 'string' ? founding : undefined,
+    founding: typeof incarnation === 'string' ? incarnation : undefined,
     index: Number(index ?? 0),
     takenAtMs,
     prefix,

@@ -34,15 +34,15 @@ export async function checkExport(file: string, onNode: (path: string) => void):
   const digest = new NodeSetDigest()
   let header: ExportHeader | undefined
   let footer: ExportFooter | undefined
-  let number = 0
+  let lineNumber = 0
   for await (const line of linesOf(file)) {
-    number += 1
+    lineNumber += 1
     if (header === undefined) {
       header = parseHeader(line)
       continue
     }
     if (footer !== undefined) throw damagedExportError(`something follows its last line`)
-    const body = parseBody(line, number)
+    const body = parseBody(line, lineNumber)
     if ('digest' in body) {
       footer = body
       continue
@@ -51,7 +51,7 @@ export async function checkExport(file: string, onNode: (path: string) => void):
     onNode(body.path)
   }
   if (header === undefined) throw damagedExportError('it is empty')
-  if (footer === undefined) throw damagedExportError(`its last line is missing; it ends after line ${number}`)
+  if (footer === undefined) throw damagedExportError(`its last line is missing; it ends after line ${lineNumber}`)
   if (footer.nodes !== digest.nodes) throw damagedExportError(`${digest.nodes} of ${footer.nodes} nodes are there`)
   if (footer.digest !== digest.toString()) throw damagedExportError('the nodes are not those that were written')
   return { header, nodes: digest.nodes }
@@ -80,21 +80,21 @@ export class FileTree implements ReadableTree {
   }
 
   async *#nodes(): AsyncGenerator<readonly TreeNode[], void, void> {
-    const agedS = Math.max(0, Math.round((Date.now() - this.#header.takenAtMs) / 1000))
+    const ageSeconds = Math.max(0, Math.round((Date.now() - this.#header.takenAtMs) / 1000))
     let batch: TreeNode[] = []
     // The file has no line for the root. If the root is imported below a prefix, it becomes an ordinary directory.
     const { from, to } = this.#paths
     if (from === '/' && to !== '/') batch.push({ path: to, dir: true, value: '', ttlSeconds: undefined })
     // Every expired directory is remembered, because its hidden keys may come much later in the file.
     const expiredDirs = new Set<string>()
-    let number = 0
+    let lineNumber = 0
     for await (const line of linesOf(this.#file)) {
-      number += 1
-      if (number === 1) continue
-      const node = parseBody(line, number)
+      lineNumber += 1
+      if (lineNumber === 1) continue
+      const node = parseBody(line, lineNumber)
       if ('digest' in node) break
       if (expiredDirs.size > 0 && isBelow(expiredDirs, node.path)) continue
-      const ttlSeconds = node.ttlSeconds === undefined ? undefined : node.ttlSeconds - agedS
+      const ttlSeconds = node.ttlSeconds === undefined ? undefined : node.ttlSeconds - ageSeconds
       if (ttlSeconds !== undefined && ttlSeconds <= 0) {
         if (node.dir) expiredDirs.add(node.path)
         continue

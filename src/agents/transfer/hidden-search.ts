@@ -42,10 +42,10 @@ export async function searchHidden(options: HiddenSearchOptions): Promise<number
   for (let wasLost = false; ; wasLost = true) {
     const { nextIndex, isLost } = await readHistory(options, index, endMs)
     signal.throwIfAborted()
-    const isRead = nextIndex > index
-    if (!isRead && isLost && performance.now() < endMs) continue
-    if (!isRead || wasLost) {
-      const why = isRead
+    const isComplete = nextIndex > index
+    if (!isComplete && isLost && performance.now() < endMs) continue
+    if (!isComplete || wasLost) {
+      const why = isComplete
         ? 'the source dropped changes before they were read'
         : `it took longer than ${searchMs / 1000} s`
       report.note(
@@ -66,7 +66,7 @@ async function readHistory(
   const { source, path, retry, hidden, report, signal } = options
   const queue = new EventQueue()
   const onEvent = ({ node }: { readonly node: { readonly key?: string } }): void => {
-    noteHidden(node.key ?? '/', hidden, report)
+    recordHiddenPath(node.key ?? '/', hidden, report)
   }
   const feed = new EventFeed({ source, path, fromIndex: await oldestIndex(options), queue, retry, onEvent })
   const abortController = new AbortController()
@@ -74,19 +74,24 @@ async function readHistory(
   const feeding = feed.run(AbortSignal.any([signal, abortController.signal])).catch((error: unknown) => {
     failure = { error }
   })
-  while (feed.nextIndex <= index && queue.lost === undefined && failure === undefined && performance.now() < endMs) {
+  while (
+    feed.nextIndex <= index &&
+    queue.lossReason === undefined &&
+    failure === undefined &&
+    performance.now() < endMs
+  ) {
     signal.throwIfAborted()
-    await queue.changed(POLL_INTERVAL_MS)
-    queue.take()
+    await queue.waitForChange(POLL_INTERVAL_MS)
+    queue.takeAll()
   }
   abortController.abort()
   await feeding
   if (failure !== undefined) throw failure.error
-  return { nextIndex: feed.nextIndex, isLost: queue.lost !== undefined }
+  return { nextIndex: feed.nextIndex, isLost: queue.lossReason !== undefined }
 }
 
 /** Records the path of an event. Returns true if it reveals a new hidden path. */
-export function noteHidden(path: string, hidden: HiddenPaths, report: ProgressReporter): boolean {
+export function recordHiddenPath(path: string, hidden: HiddenPaths, report: ProgressReporter): boolean {
   if (!hidden.observe(path)) return false
   report.note('hidden', `hidden keys at ${hidden.all.at(-1)}, found in the history`)
   return true

@@ -7,21 +7,21 @@
 /** Hidden paths that software of the etcd v2 era used. */
 export const WELL_KNOWN_HIDDEN: readonly string[] = ['/_etcd', '/_coreos.com']
 
-/** Far more than any realistic cluster has. Further paths are not followed, and `missed` counts them. */
+/** Far more than any realistic cluster has. Further paths are not followed, and `droppedCount` counts them. */
 const PATHS_MAX = 10_000
 
 /** The hidden paths known so far. */
 export class HiddenPaths {
-  readonly #under: string
+  readonly #root: string
   readonly #paths = new Set<string>()
   /** The cached result of `toListSeparately`. It is reset when a path is added. */
   #toList: readonly string[] | undefined
-  #missed = 0
+  #droppedCount = 0
 
-  /** @param under Only paths below this one are tracked. */
-  constructor(named: readonly string[], under: string) {
-    this.#under = under
-    for (const path of named) this.#add(path)
+  /** @param root Only paths below this one are tracked. */
+  constructor(initialPaths: readonly string[], root: string) {
+    this.#root = root
+    for (const path of initialPaths) this.#add(path)
   }
 
   /** In the order of discovery. */
@@ -36,14 +36,14 @@ export class HiddenPaths {
   }
 
   /** The number of paths dropped because of `PATHS_MAX`. */
-  get missed(): number {
-    return this.#missed
+  get droppedCount(): number {
+    return this.#droppedCount
   }
 
   /** Records the hidden paths that lead to this key. Returns true if any of them is new. */
   observe(path: string): boolean {
     let isNew = false
-    for (let at = path.indexOf('/_', this.#under === '/' ? 0 : this.#under.length); at >= 0; ) {
+    for (let at = path.indexOf('/_', this.#root === '/' ? 0 : this.#root.length); at >= 0; ) {
       const end = path.indexOf('/', at + 1)
       const hiddenPath = end < 0 ? path : path.slice(0, end)
       if (this.#add(hiddenPath)) isNew = true
@@ -55,16 +55,16 @@ export class HiddenPaths {
   #isListedByAncestor(hiddenPath: string): boolean {
     for (let at = hiddenPath.lastIndexOf('/'); at >= 0 && !hiddenPath.startsWith('/_', at); ) {
       const above = hiddenPath.slice(0, at) || '/'
-      if (above === this.#under || this.#paths.has(above)) return true
+      if (above === this.#root || this.#paths.has(above)) return true
       at = at === 0 ? -1 : hiddenPath.lastIndexOf('/', at - 1)
     }
     return false
   }
 
   #add(hiddenPath: string): boolean {
-    if (this.#paths.has(hiddenPath) || !isWithin(this.#under, hiddenPath)) return false
+    if (this.#paths.has(hiddenPath) || !isWithin(this.#root, hiddenPath)) return false
     if (this.#paths.size >= PATHS_MAX) {
-      this.#missed += 1
+      this.#droppedCount += 1
       return false
     }
     this.#paths.add(hiddenPath)
@@ -73,6 +73,6 @@ export class HiddenPaths {
   }
 }
 
-function isWithin(under: string, path: string): boolean {
-  return under === '/' || path.startsWith(`${under}/`)
+function isWithin(root: string, path: string): boolean {
+  return root === '/' || path.startsWith(`${root}/`)
 }

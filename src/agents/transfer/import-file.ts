@@ -8,12 +8,12 @@ import { TransferError } from './errors.ts'
 import type { ExportHeader } from './file-format.ts'
 import { checkExport, FileTree } from './file-tree.ts'
 import { HiddenPaths } from './hidden.ts'
-import type { ImportResult } from './import.ts'
+import type { ClusterImportResult } from './import.ts'
 import { LiveTree } from './live-tree.ts'
 import { NodeTable } from './node-table.ts'
 import type { ProgressReporter, TransferCounts } from './progress.ts'
 import { Retrier } from './retry.ts'
-import { moveIndex } from './store-index.ts'
+import { raiseTargetIndex } from './store-index.ts'
 import { TargetCluster } from './target.ts'
 import { PathMap } from './tree.ts'
 import { verifyTrees } from './verify.ts'
@@ -37,20 +37,20 @@ export interface FileImportOptions {
 }
 
 /** @throws TransferError if the file is damaged (nothing is written then) or the target stays unreachable; ClientError. */
-export async function importFile(options: FileImportOptions): Promise<ImportResult> {
+export async function importFile(options: FileImportOptions): Promise<ClusterImportResult> {
   const { file, report, counts, signal, mirror, concurrency, targetListsHidden } = options
   report.phase('looking')
   // No retries, so that a wrong address is reported immediately.
   await options.target.position({ signal })
   const foundHidden = new HiddenPaths([], '/')
-  const wanted = options.prefix === undefined ? undefined : new PathMap(options.prefix, '/')
-  let isThere = false
+  const selection = options.prefix === undefined ? undefined : new PathMap(options.prefix, '/')
+  let hasPrefix = false
   const { header, nodes } = await checkExport(file, (path) => {
     foundHidden.observe(path)
-    isThere ||= wanted?.toTarget(path) !== undefined
+    hasPrefix ||= selection?.toTarget(path) !== undefined
   })
-  if (wanted !== undefined && !isThere && wanted.toTarget(header.prefix) === undefined)
-    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${file} holds nothing at ${wanted.from}`)
+  if (selection !== undefined && !hasPrefix && selection.toTarget(header.prefix) === undefined)
+    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${file} holds nothing at ${selection.from}`)
   // If the file may lack hidden keys, the target's other hidden keys must not count as differences.
   const listsHidden = targetListsHidden && header.hidden
   const from = options.prefix ?? header.prefix
@@ -73,6 +73,14 @@ export async function importFile(options: FileImportOptions): Promise<ImportResu
   // Equal ids do not prove that it is the same cluster. A cluster recreated with the same flags has the same id, but a lower index.
   const isSameCluster = header.clusterId === clusterId && (indexBefore >= header.index || target.writes === 0)
   const keepsHistory = isSameCluster || !paths.isWhole
-  const index = await moveIndex({ target, inOrder, source: header.index, concurrency, counts, signal, keepsHistory })
-  return { verdict: verification, index, refused: target.refused, refusedCount: target.refusedCount }
+  const index = await raiseTargetIndex({
+    target,
+    inOrder,
+    source: header.index,
+    concurrency,
+    counts,
+    signal,
+    keepsHistory,
+  })
+  return { verification, index, refused: target.refused, refusedCount: target.refusedCount }
 }

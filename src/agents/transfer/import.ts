@@ -12,18 +12,18 @@ import type { CutOver } from './cut-over.ts'
 import { EventFeed } from './event-feed.ts'
 import { EventQueue } from './event-queue.ts'
 import { HiddenPaths, WELL_KNOWN_HIDDEN } from './hidden.ts'
-import { noteHidden, searchHidden } from './hidden-search.ts'
+import { recordHiddenPath, searchHidden } from './hidden-search.ts'
 import { LiveTree, requirePathExists } from './live-tree.ts'
 import { NodeTable } from './node-table.ts'
 import { newCounts, type ProgressReporter, type TransferCounts } from './progress.ts'
 import { type ClusterReader, QuorumReader } from './quorum-reader.ts'
 import { Retrier } from './retry.ts'
 import { isSameCluster } from './same-cluster.ts'
-import { advanceIndex, type MovedIndex, moveIndex } from './store-index.ts'
+import { advanceIndex, type RaisedIndex, raiseTargetIndex } from './store-index.ts'
 import { type RefusedWrite, TargetCluster } from './target.ts'
 import type { PathMap, TreeNode } from './tree.ts'
 import { TtlKeeper, type TtlKeeperCallbacks } from './ttl-keeper.ts'
-import { type VerifyResult, verifyTrees } from './verify.ts'
+import { type TreeVerification, verifyTrees } from './verify.ts'
 
 /** The most attempts to read a listing that is cut off. */
 const PASSES_MAX = 10
@@ -32,13 +32,13 @@ const VERIFICATIONS_MAX = 2
 /** The longest wait for an event before the end conditions are checked again. */
 const POLL_INTERVAL_MS = 100
 /** The minimum interval between two reports of late TTL checks. */
-const LATE_NOTE_MS = 5_000
+const LATE_REPORT_INTERVAL_MS = 5_000
 
 export interface ImportOptions {
   readonly source: MusterClient
   readonly target: MusterClient
   /** Copy the local state of one member of the source, without confirmation by a majority. */
-  readonly isLocal?: boolean
+  readonly skipsSourceQuorum?: boolean
   readonly paths: PathMap
   /** Whether a single listing of that cluster includes hidden keys (see `listsHidden`). */
   readonly sourceListsHidden: boolean
@@ -58,9 +58,9 @@ export interface ImportOptions {
   readonly signal: AbortSignal
 }
 
-export interface ImportResult {
-  readonly verdict: VerifyResult
-  readonly index: MovedIndex
+export interface ClusterImportResult {
+  readonly verification: TreeVerification
+  readonly index: RaisedIndex
   readonly refused: readonly RefusedWrite[]
   readonly refusedCount: number
 }
@@ -84,7 +84,7 @@ export class LiveImport {
   /** Source and target are the same cluster, so the index need not be raised. */
   #isSameCluster = false
   #lastChangeMs = performance.now()
-  #lateMs = Number.NEGATIVE_INFINITY
+  #lastLateReportMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ImportOptions) {
     const { source, target, paths, report, retryTimeoutMs } = options
@@ -93,7 +93,7 @@ export class LiveImport {
     const signal = AbortSignal.any([options.signal, this.#shutdown.signal])
     const retry = (side: 'source' | 'target'): Retrier =>
       new Retrier(side, retryTimeoutMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
-    this.#source = options.isLocal === true ? source : new QuorumReader(source)
+    this.#source = options.skipsSourceQuorum === true ? source : new QuorumReader(source)
     this.#sourceRetry = retry('source')
     this.#target = new TargetCluster(target, retry('target'))
     this.#hidden = new HiddenPaths([...WELL_KNOWN_HIDDEN, ...options.hiddenPaths], paths.from)
@@ -120,7 +120,7 @@ export class LiveImport {
    * Copies the keys, follows changes until `cutOver` ends that, and verifies the result.
    * @throws TransferError if a cluster stays unreachable; ClientError that is not retriable; the signal's reason.
    */
-  async run(): Promise<ImportResult> {
+  async run(): Promise<ClusterImportResult> {
     const { source, target, paths, signal, report } = this.#options
     report.phase('looking')
     // No retries, so that a wrong address is reported immediately.
@@ -132,7 +132,7 @@ export class LiveImport {
     // Raise the index before the first key is copied, so that clients that use both clusters never see it go back.
     if (!this.#isSameCluster && to.index < from.index)
       await advanceIndex(this.#target, from.index, this.#counts, !paths.isWhole)
-    const keeping = this.#runInBackground(this.#ttls.run(this.#ttlCallbacks(), this.#shutdown.signal))
+    const ttlKeeperTask = this.#runInBackground(this.#ttls.run(this.#ttlCallbacks(), this.#shutdown.signal))
     try {
       if (this.#options.sourceListsHidden && !this.#options.targetListsHidden) await this.#findHidden()
       for (let isFirst = true; ; isFirst = false) {
@@ -141,7 +141,7 @@ export class LiveImport {
       }
     } finally {
       this.#shutdown.abort()
-      await keeping
+      await ttlKeeperTask
     }
   }
 
@@ -155,33 +155,36 @@ export class LiveImport {
 
   /** Copying a subtree into itself would create new changes to copy, without end. */
   async #rejectSelfCopy(from: string, to: string): Promise<void> {
-    const { source, target, paths, isLocal = false, signal } = this.#options
+    const { source, target, paths, skipsSourceQuorum = false, signal } = this.#options
     if (from !== to) return
     const overlap = paths.toTarget(paths.to) !== undefined || paths.toSource(paths.from) !== undefined
-    this.#isSameCluster = await isSameCluster(source, target, isLocal, signal)
+    this.#isSameCluster = await isSameCluster(source, target, skipsSourceQuorum, signal)
     if (this.#isSameCluster && overlap)
       throw new RangeError(`source and target are the same cluster, and "${paths.to}" lies in what is copied`)
   }
 
   /** Copies and follows until the cut-over. Returns undefined if events were lost. */
-  async #attempt(isFirst: boolean): Promise<VerifyResult | undefined> {
+  async #attempt(isFirst: boolean): Promise<TreeVerification | undefined> {
     const { report, signal, sourceListsHidden, targetListsHidden } = this.#options
-    const ending = new AbortController()
-    const { feed, queue, feeding } = await this.#startFeed(isFirst, AbortSignal.any([signal, ending.signal]))
+    const abortController = new AbortController()
+    const { feed, queue, feeding } = await this.#startFeed(isFirst, AbortSignal.any([signal, abortController.signal]))
     try {
       report.phase('copying')
       const copiedIndex = await this.#copy()
-      if (this.#hidden.missed > 0 && !(sourceListsHidden && targetListsHidden)) {
+      if (this.#hidden.droppedCount > 0 && !(sourceListsHidden && targetListsHidden)) {
         const what = sourceListsHidden ? 'copied, and cannot be compared' : 'not looked for'
         report.note('hidden-bound', `more than ${this.#hidden.all.length} hidden paths: others are ${what}`)
       }
-      if (this.#ttls.missed > 0) {
-        report.note('ttl-bound', `${this.#ttls.missed} keys with a TTL are too many to be kept fresh between passes`)
+      if (this.#ttls.untrackedCount > 0) {
+        report.note(
+          'ttl-bound',
+          `${this.#ttls.untrackedCount} keys with a TTL are too many to be kept fresh between passes`,
+        )
       }
       report.phase('following')
       return await this.#follow(feed, queue, copiedIndex)
     } finally {
-      ending.abort()
+      abortController.abort()
       await feeding
     }
   }
@@ -191,7 +194,7 @@ export class LiveImport {
     signal: AbortSignal,
   ): Promise<{ feed: EventFeed; queue: EventQueue; feeding: Promise<void> }> {
     const { source, paths, sourceListsHidden } = this.#options
-    const fromIndex = isFirst && !sourceListsHidden ? await this.#searchHidden() : (await this.#position()) + 1
+    const fromIndex = isFirst && !sourceListsHidden ? await this.#searchHidden() : (await this.#sourceIndex()) + 1
     const queue = new EventQueue()
     const feed = new EventFeed({
       source,
@@ -242,42 +245,42 @@ export class LiveImport {
   }
 
   /** Applies events until the cut-over, and verifies. Returns undefined if events were lost. */
-  async #follow(feed: EventFeed, queue: EventQueue, copiedIndex: number): Promise<VerifyResult | undefined> {
+  async #follow(feed: EventFeed, queue: EventQueue, copiedIndex: number): Promise<TreeVerification | undefined> {
     const { target, paths, cutOver } = { ...this.#options, target: this.#target }
     const { mirror, concurrency, report } = this.#options
-    const own = { targetTree: this.#targetTree, table: this.#table, counts: this.#counts, ttls: this.#ttls }
-    const options = { target, paths, mirror, concurrency, ...own }
-    let goal: number | undefined
+    const sharedState = { targetTree: this.#targetTree, table: this.#table, counts: this.#counts, ttls: this.#ttls }
+    const options = { target, paths, mirror, concurrency, ...sharedState }
+    let cutOverIndex: number | undefined
     let hasReportedQuiet = false
     let verifications = 0
     let verifying: Promise<void> | undefined
-    let verification: VerifyResult | undefined
-    let since = copiedIndex
+    let verification: TreeVerification | undefined
+    let copiedUpTo = copiedIndex
     for (;;) {
       this.#throwIfFailed()
-      if (queue.lost !== undefined) {
-        report.note('resync', `${queue.lost}; comparing everything again`)
+      if (queue.lossReason !== undefined) {
+        report.note('resync', `${queue.lossReason}; comparing everything again`)
         await verifying
         return undefined
       }
-      const events = queue.take().filter(({ index }) => index > since)
-      this.#counts.behind = events.length + feed.behind
+      const events = queue.takeAll().filter(({ index }) => index > copiedUpTo)
+      this.#counts.behind = events.length + feed.lag
       if (events.length > 0) await applyEvents(events, options)
-      if (this.#hasNewHiddenPaths && verifying === undefined) since = Math.max(since, await this.#copy())
+      if (this.#hasNewHiddenPaths && verifying === undefined) copiedUpTo = Math.max(copiedUpTo, await this.#copy())
       if (verification !== undefined) {
         if (verification.equal || verifications >= VERIFICATIONS_MAX) return verification
         verification = undefined
-        since = Math.max(since, await this.#copy())
+        copiedUpTo = Math.max(copiedUpTo, await this.#copy())
       }
       if (cutOver.mode === 'quiet' && !hasReportedQuiet) {
         hasReportedQuiet = true
         report.note('quiet', 'waiting until nothing changes at the source')
       }
       if (queue.length === 0 && verifying === undefined) {
-        goal ??= cutOver.mode === 'now' ? await this.#position() : undefined
-        if (this.#mayEnd(feed, goal)) {
+        cutOverIndex ??= cutOver.mode === 'now' ? await this.#sourceIndex() : undefined
+        if (this.#mayEnd(feed, cutOverIndex)) {
           // muster sends watchers no events for hidden keys, so a final pass copies their last changes.
-          if (this.#options.sourceListsHidden) since = Math.max(since, await this.#copy())
+          if (this.#options.sourceListsHidden) copiedUpTo = Math.max(copiedUpTo, await this.#copy())
           report.phase('verifying')
           verifications += 1
           const comparing = this.#verify().then((found) => {
@@ -287,22 +290,22 @@ export class LiveImport {
           verifying = this.#runInBackground(comparing)
         }
       }
-      await queue.changed(POLL_INTERVAL_MS)
+      await queue.waitForChange(POLL_INTERVAL_MS)
     }
   }
 
-  #mayEnd(feed: EventFeed, goal: number | undefined): boolean {
+  #mayEnd(feed: EventFeed, cutOverIndex: number | undefined): boolean {
     const { cutOver, quietMs } = this.#options
-    if (goal !== undefined) return feed.nextIndex > goal
+    if (cutOverIndex !== undefined) return feed.nextIndex > cutOverIndex
     if (cutOver.mode !== 'quiet') return false
-    return feed.behind === 0 && performance.now() - this.#lastChangeMs >= quietMs
+    return feed.lag === 0 && performance.now() - this.#lastChangeMs >= quietMs
   }
 
-  async #position(): Promise<number> {
+  async #sourceIndex(): Promise<number> {
     return (await this.#sourceRetry.run((signal) => this.#source.position({ signal }))).index
   }
 
-  #verify(): Promise<VerifyResult> {
+  #verify(): Promise<TreeVerification> {
     const { mirror, signal } = this.#options
     return verifyTrees({
       source: this.#sourceTree,
@@ -335,8 +338,8 @@ export class LiveImport {
       },
       onLate: (count: number): void => {
         const nowMs = performance.now()
-        if (nowMs - this.#lateMs < LATE_NOTE_MS) return
-        this.#lateMs = nowMs
+        if (nowMs - this.#lastLateReportMs < LATE_REPORT_INTERVAL_MS) return
+        this.#lastLateReportMs = nowMs
         const text = `${count} checks of keys with a TTL were late: copies may expire before the originals`
         this.#options.report.note('ttl-late', text)
       },
@@ -346,7 +349,8 @@ export class LiveImport {
   #onEvent(event: EventJson): void {
     this.#lastChangeMs = performance.now()
     const { sourceListsHidden, report } = this.#options
-    if (!sourceListsHidden && noteHidden(event.node.key ?? '/', this.#hidden, report)) this.#hasNewHiddenPaths = true
+    if (!sourceListsHidden && recordHiddenPath(event.node.key ?? '/', this.#hidden, report))
+      this.#hasNewHiddenPaths = true
   }
 
   /** Runs a task in the background. If it fails, the import ends. */
@@ -361,14 +365,14 @@ export class LiveImport {
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
-  async #result(verification: VerifyResult): Promise<ImportResult> {
+  async #result(verification: TreeVerification): Promise<ClusterImportResult> {
     const { concurrency, signal, paths } = this.#options
     const target = this.#target
     const { inOrderIndex: inOrder } = verification
-    const source = await this.#position()
+    const source = await this.#sourceIndex()
     const index = this.#isSameCluster
       ? { inOrder, source, target: source, isBegunAnew: false }
-      : await moveIndex({
+      : await raiseTargetIndex({
           target,
           inOrder,
           source,
@@ -377,6 +381,6 @@ export class LiveImport {
           signal,
           keepsHistory: !paths.isWhole,
         })
-    return { verdict: verification, index, refused: target.refused, refusedCount: target.refusedCount }
+    return { verification, index, refused: target.refused, refusedCount: target.refusedCount }
   }
 }

@@ -86,7 +86,7 @@ export class LiveTree implements ReadableTree {
   }
 
   /** Yields the nodes at and below a path of this cluster, including hidden paths. @throws as `list`. */
-  async *below(path: string, signal?: AbortSignal): AsyncGenerator<readonly TreeNode[], void, void> {
+  async *nodesBelow(path: string, signal?: AbortSignal): AsyncGenerator<readonly TreeNode[], void, void> {
     yield* this.#withHiddenPaths(await this.#open(path, signal), signal, path)
   }
 
@@ -123,12 +123,12 @@ export class LiveTree implements ReadableTree {
     const listedAtMs = performance.now()
     for await (const batch of batches) {
       const nodes: TreeNode[] = []
-      const agedS = Math.floor((performance.now() - listedAtMs) / 1000)
+      const ageSeconds = Math.floor((performance.now() - listedAtMs) / 1000)
       for (const node of batch) {
         if (listsHidden && side === 'source') hidden.observe(node.path)
         const path = side === 'source' ? paths.toTarget(node.path) : node.path
         if (path === undefined || path === '/') continue
-        const ttlSeconds = remainingTtl(node.ttlSeconds, agedS)
+        const ttlSeconds = remainingTtl(node.ttlSeconds, ageSeconds)
         const isSame = path === node.path && ttlSeconds === node.ttlSeconds
         nodes.push(isSame ? node : { path, dir: node.dir, value: node.value, ttlSeconds })
       }
@@ -141,6 +141,6 @@ export class LiveTree implements ReadableTree {
  * Subtracts the age of the listing from a TTL, since a large listing takes minutes to arrive. A key that would have expired by now may have
  * been refreshed, so it keeps its listed TTL. Events and the `TtlKeeper` soon correct it.
  */
-function remainingTtl(ttlSeconds: number | undefined, agedS: number): number | undefined {
-  return ttlSeconds !== undefined && ttlSeconds > agedS ? ttlSeconds - agedS : ttlSeconds
+function remainingTtl(ttlSeconds: number | undefined, ageSeconds: number): number | undefined {
+  return ttlSeconds !== undefined && ttlSeconds > ageSeconds ? ttlSeconds - ageSeconds : ttlSeconds
 }

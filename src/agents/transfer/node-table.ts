@@ -12,7 +12,7 @@ import type { Fingerprint } from './fingerprint.ts'
 const SLOTS_MIN = 1 << 12
 /** Imports of more than 100 million nodes are not supported. */
 const SLOTS_MAX = 1 << 28
-const FILL_MAX = 0.7
+const LOAD_FACTOR_MAX = 0.7
 
 /** The bit flags of an entry. */
 export const NodeFlag = {
@@ -32,7 +32,7 @@ export const NodeFlag = {
 export class NodeTable {
   #words = new Int32Array(SLOTS_MIN * 4)
   #expiry = new Int32Array(SLOTS_MIN)
-  #marks = new Uint8Array(SLOTS_MIN)
+  #flags = new Uint8Array(SLOTS_MIN)
   #slots = SLOTS_MIN
   #size = 0
 
@@ -49,7 +49,7 @@ export class NodeTable {
 
   /** Sets the content of a path, adding an entry if needed. Returns its slot. */
   put(path: Fingerprint, content: Fingerprint): number {
-    if (this.#size >= this.#slots * FILL_MAX) this.#grow()
+    if (this.#size >= this.#slots * LOAD_FACTOR_MAX) this.#grow()
     const slot = this.#probe(path.a, path.b)
     if (this.#isFree(slot)) {
       this.#size += 1
@@ -65,29 +65,29 @@ export class NodeTable {
     return this.#words[slot * 4 + 2] === content.a && this.#words[slot * 4 + 3] === content.b
   }
 
-  has(slot: number, mark: number): boolean {
-    return ((this.#marks[slot] as number) & mark) === mark
+  hasFlag(slot: number, flag: number): boolean {
+    return ((this.#flags[slot] as number) & flag) === flag
   }
 
-  mark(slot: number, mark: number): void {
-    this.#marks[slot] = (this.#marks[slot] as number) | mark
+  setFlag(slot: number, setFlag: number): void {
+    this.#flags[slot] = (this.#flags[slot] as number) | setFlag
   }
 
-  unmark(slot: number, mark: number): void {
-    this.#marks[slot] = (this.#marks[slot] as number) & ~mark
+  clearFlag(slot: number, flag: number): void {
+    this.#flags[slot] = (this.#flags[slot] as number) & ~flag
   }
 
   /** Clears a flag on all entries. */
-  unmarkAll(mark: number): void {
-    for (let slot = 0; slot < this.#slots; slot += 1) this.unmark(slot, mark)
+  clearFlagOnAll(flag: number): void {
+    for (let slot = 0; slot < this.#slots; slot += 1) this.clearFlag(slot, flag)
   }
 
-  /** How many entries have all of `marks` and none of `without`. */
-  count(marks: number, without: number): number {
+  /** Counts the entries that have all of the `required` flags and none of the `excluded` flags. */
+  count(required: number, excluded: number): number {
     let count = 0
     for (let slot = 0; slot < this.#slots; slot += 1) {
-      const has = this.#marks[slot] as number
-      if ((has & marks) === marks && (has & without) === 0) count += 1
+      const has = this.#flags[slot] as number
+      if ((has & required) === required && (has & excluded) === 0) count += 1
     }
     return count
   }
@@ -118,19 +118,19 @@ export class NodeTable {
   }
 
   #grow(): void {
-    const before = { words: this.#words, due: this.#expiry, marks: this.#marks, slots: this.#slots }
+    const before = { words: this.#words, expiry: this.#expiry, flags: this.#flags, slots: this.#slots }
     this.#slots *= 2
     assert(this.#slots <= SLOTS_MAX, 'a tree of more than 100 million nodes')
     this.#words = new Int32Array(this.#slots * 4)
     this.#expiry = new Int32Array(this.#slots)
-    this.#marks = new Uint8Array(this.#slots)
+    this.#flags = new Uint8Array(this.#slots)
     for (let from = 0; from < before.slots; from += 1) {
       const low = before.words[from * 4 + 1] as number
       if ((low & 1) === 0) continue
       const to = this.#probe(before.words[from * 4] as number, low)
       this.#words.set(before.words.subarray(from * 4, from * 4 + 4), to * 4)
-      this.#expiry[to] = before.due[from] as number
-      this.#marks[to] = before.marks[from] as number
+      this.#expiry[to] = before.expiry[from] as number
+      this.#flags[to] = before.flags[from] as number
     }
   }
 }

@@ -10,7 +10,7 @@ import { ApiError, ClientError } from '../../client/errors.ts'
 import type { CallOptions } from '../../client/keys/key-options.ts'
 import { errorOf } from '../../client/transport/failures.ts'
 import type { Position } from '../../client/watch/history.ts'
-import { discontinuity } from '../../platform/lineage.ts'
+import { describeDiscontinuity } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
 
 /** A plain client also implements this, and returns the local state of one member. */
@@ -33,10 +33,10 @@ export class QuorumReader implements ClusterReader {
   }
 
   position: ClusterReader['position'] = (options = {}) =>
-    this.#checked(options, (endpoint) => this.#client.position({ ...options, endpoint }))
+    this.#readAfterBarrier(options, (endpoint) => this.#client.position({ ...options, endpoint }))
 
   list: ClusterReader['list'] = (path, options = {}) =>
-    this.#checked(options, (endpoint) => this.#client.list(path, { ...options, endpoint }))
+    this.#readAfterBarrier(options, (endpoint) => this.#client.list(path, { ...options, endpoint }))
 
   peek: ClusterReader['peek'] = async (path, options = {}) => {
     const { endpoint } = await readBarrier(this.#client, options.signal)
@@ -44,14 +44,17 @@ export class QuorumReader implements ClusterReader {
   }
 
   /** @throws TransferError if the cluster was replaced since the earlier reads. */
-  async #checked<T extends Position>({ signal }: CallOptions, read: (endpoint: string) => Promise<T>): Promise<T> {
+  async #readAfterBarrier<T extends Position>(
+    { signal }: CallOptions,
+    read: (endpoint: string) => Promise<T>,
+  ): Promise<T> {
     const before = this.#latest
     const { endpoint, index } = await readBarrier(this.#client, signal)
     const result = await read(endpoint)
     // A proxy may send the two requests to different members.
     if (result.index < index)
       throw noQuorumError(`${endpoint} is at index ${result.index}, and the cluster at ${index}`)
-    const why = before && discontinuity(before, result)
+    const why = before && describeDiscontinuity(before, result)
     if (why !== undefined) {
       const message = `${endpoint} no longer has the cluster that this command began with: ${why}`
       throw new TransferError('MUSTER_TRANSFER_CLUSTER_REPLACED', message)
@@ -66,7 +69,7 @@ export async function readBarrier(client: MusterClient, signal: AbortSignal | un
   try {
     const { status, text, endpoint, denial } = await client.request('GET', BARRIER, { signal })
     if (status === 200) return { endpoint, index: 0 }
-    const error = errorOf({ status, text, denial, index: 0, reads: true, earlier: undefined })
+    const error = errorOf({ status, text, denial, index: 0, isRead: true, earlierError: undefined })
     if (error.code === ErrorCode.keyNotFound) return { endpoint, index: error.index }
     const confirmed = status === 401 ? await readBarrierBySnapshot(client, signal) : undefined
     if (confirmed === undefined) throw error
@@ -76,7 +79,7 @@ export async function readBarrier(client: MusterClient, signal: AbortSignal | un
   }
 }
 
-/** The role for backups may not read any key. Its only quorum read is the one at the start of a snapshot. */
+/** A user with only the backup role may not read any key. The only quorum read that it can make is the one at the start of a snapshot. */
 async function readBarrierBySnapshot(
   client: MusterClient,
   signal: AbortSignal | undefined,

@@ -10,19 +10,24 @@ const BACKOFF = { retries: Number.POSITIVE_INFINITY, minTimeout: 35, maxTimeout:
 /** Repeats calls that fail with a transient error. */
 export class Retrier {
   readonly #side: 'source' | 'target'
-  readonly #msMax: number
+  readonly #timeoutMs: number
   readonly #signal: AbortSignal
-  readonly #onWait: (error: ClientError) => void
+  readonly #onRetry: (error: ClientError) => void
 
   /**
-   * @param msMax How long one call is retried.
-   * @param onWait Called with each failure that is retried.
+   * @param timeoutMs How long one call is retried.
+   * @param onRetry Called with each failure that is retried.
    */
-  constructor(side: 'source' | 'target', msMax: number, signal: AbortSignal, onWait: (error: ClientError) => void) {
+  constructor(
+    side: 'source' | 'target',
+    timeoutMs: number,
+    signal: AbortSignal,
+    onRetry: (error: ClientError) => void,
+  ) {
     this.#side = side
-    this.#msMax = msMax
+    this.#timeoutMs = timeoutMs
     this.#signal = signal
-    this.#onWait = onWait
+    this.#onRetry = onRetry
   }
 
   /**
@@ -31,7 +36,7 @@ export class Retrier {
    */
   run<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const signal = this.#signal
-    const endMs = performance.now() + this.#msMax
+    const endMs = performance.now() + this.#timeoutMs
     return pRetry(() => call(signal), {
       ...BACKOFF,
       signal,
@@ -40,16 +45,16 @@ export class Retrier {
         if (!(error instanceof ClientError) || !error.retriable) throw error
         if (error instanceof ApiError && error.keyLimit !== undefined) throw error
         if (performance.now() > endMs) throw this.#unreachableError(error)
-        this.#onWait(error)
+        this.#onRetry(error)
       },
     })
   }
 
   #unreachableError(error: ClientError): TransferError {
     const code = this.#side === 'source' ? 'MUSTER_TRANSFER_SOURCE_GONE' : 'MUSTER_TRANSFER_TARGET_GONE'
-    const seconds = Math.round(this.#msMax / 1000)
-    const mayBeRescued = this.#side === 'source' && error.code === 'MUSTER_CLIENT_NO_LEADER'
-    const advice = mayBeRescued
+    const seconds = Math.round(this.#timeoutMs / 1000)
+    const sourceLacksLeader = this.#side === 'source' && error.code === 'MUSTER_CLIENT_NO_LEADER'
+    const advice = sourceLacksLeader
       ? '. Name its other members. If the majority is lost, --local copies what one member has'
       : ''
     return new TransferError(

@@ -15,13 +15,13 @@ const PROBE_TTL_S = 60
 /**
  * Whether a key that is written at the target appears at the source.
  *
- * @param isLocal The source may have lost its majority. It then counts as another cluster, since the target has a majority.
+ * @param skipsSourceQuorum The source may have lost its majority. It then counts as another cluster, since the target has a majority.
  * @throws ClientError; the signal's reason.
  */
 export async function isSameCluster(
   source: MusterClient,
   target: MusterClient,
-  isLocal: boolean,
+  skipsSourceQuorum: boolean,
   signal: AbortSignal,
 ): Promise<boolean> {
   const path = `/_muster_probe_${randomUUID()}`
@@ -31,7 +31,7 @@ export async function isSameCluster(
     return true
   } catch (error) {
     if (error instanceof ApiError && error.code === ErrorCode.keyNotFound) return false
-    if (isLocal && error instanceof ClientError && error.retriable) return false
+    if (skipsSourceQuorum && error instanceof ClientError && error.retriable) return false
     throw error
   } finally {
     await target.delete(path, { signal }).catch(() => undefined)

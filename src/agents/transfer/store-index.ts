@@ -24,8 +24,8 @@ const DUMMY_KEY = '/_muster_lift'
 /** How long to wait for the error that the history was cleared. It arrives immediately or not at all. */
 const HISTORY_POLL_MS = 100
 
-/** The indexes after `moveIndex`. */
-export interface MovedIndex {
+/** The indexes after `raiseTargetIndex`. `muster import --json` prints them under these names. */
+export interface RaisedIndex {
   /** The largest index in the name of a copied in-order key, or 0 if there was none. */
   readonly inOrder: number
   /** The source's index. */
@@ -39,7 +39,7 @@ export interface MovedIndex {
   readonly isBegunAnew: boolean
 }
 
-export interface MoveIndexOptions {
+export interface RaiseIndexOptions {
   readonly target: TargetCluster
   readonly inOrder: number
   readonly source: number
@@ -56,14 +56,15 @@ export interface MoveIndexOptions {
 }
 
 /** Raises the target's index as far as needed and possible. @throws ClientError; TransferError; the signal's reason. */
-export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> {
+export async function raiseTargetIndex(options: RaiseIndexOptions): Promise<RaisedIndex> {
   const { target, inOrder, source, counts, keepsHistory = false } = options
   const goal = Math.max(inOrder, source)
-  const { index: present } = await target.retry.run((signal) => target.reader.position({ signal }))
-  if (present >= goal) {
+  const { index: targetIndex } = await target.retry.run((signal) => target.reader.position({ signal }))
+  if (targetIndex >= goal) {
     // If an earlier run was interrupted, the events just after the goal would be its own writes.
-    const isBegunAnew = await isHistoryCleared(target, Math.min(goal + 1, present))
-    if (isBegunAnew || keepsHistory) return { inOrder, source, target: present, isBegunAnew }
+    const wasHistoryCleared = await isHistoryCleared(target, Math.min(goal + 1, targetIndex))
+    if (wasHistoryCleared || keepsHistory)
+      return { inOrder, source, target: targetIndex, isBegunAnew: wasHistoryCleared }
   }
   const advanced = await advanceIndex(target, goal, counts, keepsHistory)
   const index = advanced ?? (await raiseByDummyWrites(options))
@@ -71,8 +72,8 @@ export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> 
 }
 
 /**
- * Raises the index of a muster to at least `to`. Returns undefined if the target is not muster, or denies the request. @throws as
- * `moveIndex`.
+ * Raises the index of a muster cluster to at least `to`. Returns undefined if the target is not muster, or denies the request. @throws as
+ * `raiseTargetIndex`.
  */
 export async function advanceIndex(
   target: TargetCluster,
@@ -92,7 +93,7 @@ export async function advanceIndex(
   }
 }
 
-/** Whether a watch from `index`, which the target has reached, fails with error 401. @throws as `moveIndex`. */
+/** Whether a watch from `index`, which the target has reached, fails with error 401. @throws as `raiseTargetIndex`. */
 async function isHistoryCleared({ client, retry }: TargetCluster, index: number): Promise<boolean> {
   try {
     // Watch a key that no other client writes, since the events themselves are not needed.
@@ -105,7 +106,7 @@ async function isHistoryCleared({ client, retry }: TargetCluster, index: number)
 }
 
 /** Raises the index by writing a hidden dummy key. Returns the resulting index. */
-async function raiseByDummyWrites(options: MoveIndexOptions): Promise<number> {
+async function raiseByDummyWrites(options: RaiseIndexOptions): Promise<number> {
   const { target, inOrder, concurrency, counts, signal, writesMax = DUMMY_WRITES_MAX } = options
   const { client, retry } = target
   const position = async (): Promise<number> =>

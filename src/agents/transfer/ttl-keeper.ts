@@ -43,7 +43,7 @@ interface TrackedKey {
 /** A check in progress. */
 interface TtlCheck {
   /** The refresh at the target. Undefined until the source has responded. */
-  writing: Promise<void> | undefined
+  refreshing: Promise<void> | undefined
 }
 
 /** Tracks the keys with a TTL, by their path at the target. */
@@ -51,8 +51,8 @@ export class TtlKeeper {
   readonly #tracked = new Map<string, TrackedKey>()
   readonly #checks = new Map<string, TtlCheck>()
   readonly #keysMax: number
-  #missed = 0
-  #late = 0
+  #untrackedCount = 0
+  #lateCount = 0
 
   constructor(keysMax = TTL_KEYS_MAX) {
     this.#keysMax = keysMax
@@ -63,14 +63,14 @@ export class TtlKeeper {
   }
 
   /** The number of keys that were not tracked because of the limit. */
-  get missed(): number {
-    return this.#missed
+  get untrackedCount(): number {
+    return this.#untrackedCount
   }
 
   /** Tracks a key that expires in `ttlSeconds` unless it is refreshed. */
   track(path: string, ttlSeconds: number): void {
     if (this.#tracked.size >= this.#keysMax && !this.#tracked.has(path)) {
-      this.#missed += 1
+      this.#untrackedCount += 1
       return
     }
     const ttlMs = ttlSeconds * 1000
@@ -84,19 +84,19 @@ export class TtlKeeper {
 
   /** The refresh to await before the key is written or removed, if any. After `track` or `forget`, a running check starts no new refresh. */
   pendingRefresh(path: string): Promise<void> | undefined {
-    return this.#checks.size === 0 ? undefined : this.#checks.get(path)?.writing
+    return this.#checks.size === 0 ? undefined : this.#checks.get(path)?.refreshing
   }
 
   /** Call this before a directory is removed. It stops running checks from refreshing keys below it. */
   async forgetBelow(directory: string): Promise<void> {
     const prefix = directory === '/' ? '/' : `${directory}/`
-    const writings: (Promise<void> | undefined)[] = []
-    for (const [path, { writing }] of this.#checks) {
+    const refreshes: (Promise<void> | undefined)[] = []
+    for (const [path, { refreshing }] of this.#checks) {
       if (!path.startsWith(prefix)) continue
       this.forget(path)
-      writings.push(writing)
+      refreshes.push(refreshing)
     }
-    await Promise.all(writings)
+    await Promise.all(refreshes)
   }
 
   /** Checks and refreshes keys until the signal aborts. @throws the errors of the callbacks. */
@@ -105,7 +105,7 @@ export class TtlKeeper {
     try {
       while (!signal.aborted) {
         workers.throwIfFailed()
-        for (const [path, tracked] of this.#due()) {
+        for (const [path, tracked] of this.#dueKeys()) {
           if (signal.aborted) break
           await workers.add(() => this.#checkKey(path, tracked, callbacks, signal))
         }
@@ -119,7 +119,7 @@ export class TtlKeeper {
   }
 
   /** The keys that are due for a check, the most overdue first. */
-  #due(): readonly (readonly [string, TrackedKey])[] {
+  #dueKeys(): readonly (readonly [string, TrackedKey])[] {
     const nowMs = performance.now()
     const due: [string, TrackedKey][] = []
     for (const [path, tracked] of this.#tracked) {
@@ -137,10 +137,10 @@ export class TtlKeeper {
     // The key may have changed while this task waited for a worker.
     if (signal.aborted || this.#tracked.get(path) !== tracked) return
     if (performance.now() - tracked.checkAtMs > tracked.ttlMs * LATE_FRACTION) {
-      this.#late += 1
-      callbacks.onLate(this.#late)
+      this.#lateCount += 1
+      callbacks.onLate(this.#lateCount)
     }
-    const check: TtlCheck = { writing: undefined }
+    const check: TtlCheck = { refreshing: undefined }
     this.#checks.set(path, check)
     try {
       const node = await callbacks.lookUp(path, signal)
@@ -151,7 +151,7 @@ export class TtlKeeper {
       }
       // Callers of `pendingRefresh` only wait for the refresh. Its error is thrown here instead.
       const refreshing = callbacks.refresh(node, node.ttlSeconds)
-      check.writing = refreshing.catch(() => undefined)
+      check.refreshing = refreshing.catch(() => undefined)
       await refreshing
       if (this.#tracked.get(path) === tracked) this.track(path, node.ttlSeconds)
     } finally {

@@ -28,7 +28,7 @@ export interface TreeDifference {
   readonly kind: 'missing' | 'differs' | 'only at the target' | 'twice at the source'
 }
 
-export interface VerifyResult {
+export interface TreeVerification {
   readonly equal: boolean
   /** The node counts and digests cover the source's nodes, and the target's nodes with the same paths. */
   readonly sourceNodes: number
@@ -67,12 +67,12 @@ export interface VerifyOptions {
   readonly signal: AbortSignal
 }
 
-const EXTRAS_NAMED_MAX = 5
+const EXTRA_PATHS_MAX = 5
 
 /** Compares both trees. @throws ClientError; TransferError; the signal's reason. */
-export async function verifyTrees(options: VerifyOptions): Promise<VerifyResult> {
+export async function verifyTrees(options: VerifyOptions): Promise<TreeVerification> {
   const { table, peek } = options
-  table.unmarkAll(NodeFlag.source | NodeFlag.target | NodeFlag.changed)
+  table.clearFlagOnAll(NodeFlag.source | NodeFlag.target | NodeFlag.changed)
   const differences: TreeDifference[] = []
   const extraPaths: string[] = []
   let differenceCount = 0
@@ -80,31 +80,31 @@ export async function verifyTrees(options: VerifyOptions): Promise<VerifyResult>
     differenceCount += 1
     if (differences.length < DIFFERING_MAX) differences.push({ path, kind })
   }
-  const { digest: sourceDigest, inOrderIndex: largestName } = await readSource(options, addDifference)
+  const { digest: sourceDigest, inOrderIndex: largestInOrderIndex } = await readSource(options, addDifference)
   const { digest: targetDigest, extras, changed } = await readTarget(options, addDifference, extraPaths)
   const missing = table.count(NodeFlag.source, NodeFlag.target)
   if (missing > 0) await findMissingPaths(options, addDifference)
-  const left =
+  const remaining =
     peek === undefined || differenceCount > differences.length
       ? differences
       : await recheckDifferences(options, peek, differences)
-  const cleared = differences.length - left.length
+  const cleared = differences.length - remaining.length
   const settled = changed + cleared
   // If no path differs and none was changing, the counts and digests must match too.
   const mayDigestsDiffer = missing > 0 || settled > 0
   const hasSameDigest = sourceDigest.nodes === targetDigest.nodes && sourceDigest.toString() === targetDigest.toString()
   return {
-    equal: left.length === 0 && (hasSameDigest || mayDigestsDiffer),
+    equal: remaining.length === 0 && (hasSameDigest || mayDigestsDiffer),
     sourceNodes: sourceDigest.nodes,
     targetNodes: targetDigest.nodes,
     sourceDigest: sourceDigest.toString(),
     targetDigest: targetDigest.toString(),
-    differences: left,
+    differences: remaining,
     differenceCount: differenceCount - cleared,
     settled,
     extras,
     extraPaths,
-    inOrderIndex: largestName,
+    inOrderIndex: largestInOrderIndex,
   }
 }
 
@@ -123,10 +123,10 @@ async function readSource(
       digest.add(fingerprint)
       const path = hashPath(node.path)
       const slot = table.find(path)
-      if (slot >= 0 && table.has(slot, NodeFlag.source)) addDifference(node.path, 'twice at the source')
+      if (slot >= 0 && table.hasFlag(slot, NodeFlag.source)) addDifference(node.path, 'twice at the source')
       // The content from an event is at least as new as this listing, or else another event will follow.
-      const isNewer = slot >= 0 && table.has(slot, NodeFlag.changed)
-      table.mark(isNewer ? slot : table.put(path, fingerprint), NodeFlag.source)
+      const isNewer = slot >= 0 && table.hasFlag(slot, NodeFlag.changed)
+      table.setFlag(isNewer ? slot : table.put(path, fingerprint), NodeFlag.source)
       largest = Math.max(largest, inOrderIndex(node.path, index))
       counts.compared += 1
     }
@@ -149,26 +149,26 @@ async function readTarget(
       const slot = table.find(hashPath(node.path))
       const fingerprint = hashNode(node)
       counts.compared += 1
-      if (slot >= 0 && table.has(slot, NodeFlag.source)) {
-        table.mark(slot, NodeFlag.target)
+      if (slot >= 0 && table.hasFlag(slot, NodeFlag.source)) {
+        table.setFlag(slot, NodeFlag.target)
         digest.add(fingerprint)
         if (!table.hasContent(slot, fingerprint)) addDifference(node.path, 'differs')
-        else if (table.has(slot, NodeFlag.changed)) changed += 1
+        else if (table.hasFlag(slot, NodeFlag.changed)) changed += 1
         continue
       }
-      if (slot >= 0 && table.has(slot, NodeFlag.changed) && table.hasContent(slot, fingerprint)) {
+      if (slot >= 0 && table.hasFlag(slot, NodeFlag.changed) && table.hasContent(slot, fingerprint)) {
         digest.add(fingerprint)
         changed += 1
         continue
       }
       if (node.ttlSeconds !== undefined && node.ttlSeconds <= NEARLY_EXPIRED_S) continue
-      if (mirror || (slot >= 0 && table.has(slot, NodeFlag.imported))) {
+      if (mirror || (slot >= 0 && table.hasFlag(slot, NodeFlag.imported))) {
         digest.add(fingerprint)
         addDifference(node.path, 'only at the target')
         continue
       }
       extras += 1
-      if (extraPaths.length < EXTRAS_NAMED_MAX) extraPaths.push(node.path)
+      if (extraPaths.length < EXTRA_PATHS_MAX) extraPaths.push(node.path)
     }
   }
   return { digest, extras, changed }
@@ -183,7 +183,7 @@ async function findMissingPaths(
     signal.throwIfAborted()
     for (const node of batch) {
       const slot = table.find(hashPath(node.path))
-      const isMissing = slot >= 0 && table.has(slot, NodeFlag.source) && !table.has(slot, NodeFlag.target)
+      const isMissing = slot >= 0 && table.hasFlag(slot, NodeFlag.source) && !table.hasFlag(slot, NodeFlag.target)
       if (isMissing && !isNearlyExpired(node)) addDifference(node.path, 'missing')
     }
   }
@@ -195,34 +195,37 @@ async function recheckDifferences(
   peek: NonNullable<VerifyOptions['peek']>,
   differences: readonly TreeDifference[],
 ): Promise<readonly TreeDifference[]> {
-  const lasting: TreeDifference[] = []
-  let left: TreeDifference[] = []
+  const permanent: TreeDifference[] = []
+  let remaining: TreeDifference[] = []
   for (const difference of differences) {
-    const lasts = difference.kind === 'twice at the source' || isRefused?.(difference.path) === true
-    ;(lasts ? lasting : left).push(difference)
+    const isPermanent = difference.kind === 'twice at the source' || isRefused?.(difference.path) === true
+    ;(isPermanent ? permanent : remaining).push(difference)
   }
-  for (let rechecks = 0; left.length > 0 && rechecks < RECHECKS_MAX; rechecks += 1) {
+  for (let rechecks = 0; remaining.length > 0 && rechecks < RECHECKS_MAX; rechecks += 1) {
     if (rechecks > 0) await wait(RECHECK_PAUSE_MS, undefined, { signal })
-    const still: TreeDifference[] = []
+    const stillDifferent: TreeDifference[] = []
     const workers = new WorkerPool(RECHECK_CONCURRENCY)
-    counts.left = left.length
+    counts.left = remaining.length
     try {
-      for (const difference of left) {
+      for (const difference of remaining) {
         signal.throwIfAborted()
         await workers.add(async () => {
-          const [here, there] = await Promise.all([peek.source(difference.path), peek.target(difference.path)])
-          if (isSame(here, there)) counts.left -= 1
-          else still.push(difference)
+          const [sourceNode, targetNode] = await Promise.all([
+            peek.source(difference.path),
+            peek.target(difference.path),
+          ])
+          if (isSame(sourceNode, targetNode)) counts.left -= 1
+          else stillDifferent.push(difference)
         })
       }
       await workers.drain()
     } finally {
       await workers.waitUntilIdle()
     }
-    left = still
+    remaining = stillDifferent
   }
   counts.left = 0
-  return [...lasting, ...left]
+  return [...permanent, ...remaining]
 }
 
 function isSame(source: TreeNode | undefined, target: TreeNode | undefined): boolean {

@@ -12,22 +12,22 @@ import { WorkerPool } from './worker-pool.ts'
 
 /** Records that this run has written a node, or is about to. */
 export function markWritten(node: TreeNode, table: NodeTable): void {
-  table.mark(table.put(hashPath(node.path), hashNode(node)), NodeFlag.imported | NodeFlag.changed)
+  table.setFlag(table.put(hashPath(node.path), hashNode(node)), NodeFlag.imported | NodeFlag.changed)
   // Parent directories are created implicitly, without an event of their own.
   for (let at = node.path.lastIndexOf('/'); at > 0; at = node.path.lastIndexOf('/', at - 1)) {
     const path = node.path.slice(0, at)
     const pathHash = hashPath(path)
     const slot = table.find(pathHash)
-    if (slot >= 0 && (table.has(slot, NodeFlag.imported) || table.has(slot, NodeFlag.target))) break
+    if (slot >= 0 && (table.hasFlag(slot, NodeFlag.imported) || table.hasFlag(slot, NodeFlag.target))) break
     const directory = hashNode({ path, dir: true, value: '', ttlSeconds: undefined })
-    table.mark(table.put(pathHash, directory), NodeFlag.imported | NodeFlag.changed)
+    table.setFlag(table.put(pathHash, directory), NodeFlag.imported | NodeFlag.changed)
   }
 }
 
 /** Records that a node was removed, or is about to be. */
 export function unmarkWritten(path: string, table: NodeTable): void {
   const slot = table.find(hashPath(path))
-  if (slot >= 0) table.unmark(slot, NodeFlag.imported | NodeFlag.target)
+  if (slot >= 0) table.clearFlag(slot, NodeFlag.imported | NodeFlag.target)
 }
 
 export interface RemoveOptions {
@@ -56,7 +56,7 @@ export async function removeWritten(
       for (const { path, dir } of batch) {
         const slot = table.find(hashPath(path))
         if (slot < 0 || !shouldRemove(slot)) continue
-        table.unmark(slot, NodeFlag.imported | NodeFlag.target)
+        table.clearFlag(slot, NodeFlag.imported | NodeFlag.target)
         ttls?.forget(path)
         counts.removed += 1
         if (dir) directories.push(path)

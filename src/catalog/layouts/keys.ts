@@ -1,9 +1,10 @@
 /**
- * Computes the keys of an instance for the selected layouts, and parses `--layout`.
+ * Computes the keys of an instance for the selected layouts, and parses `--layout`. A layout is the set of keys that one kind of reader
+ * expects.
  */
 import { RegisterError } from '../errors.ts'
 import type { ServiceInstance } from '../record.ts'
-import type { Layout, LayoutKey, LayoutName, Placement } from './layout.ts'
+import type { Layout, LayoutKey, LayoutName, LayoutSettings } from './layout.ts'
 import { backendsLayout, traefik1Layout, vulcandLayout } from './proxies.ts'
 import { jsonLayout, registratorLayout } from './services.ts'
 import { skydns2Layout, skydns2PlainLayout } from './skydns2.ts'
@@ -19,17 +20,17 @@ const LAYOUTS: Readonly<Record<LayoutName, Layout>> = {
 }
 
 /** A key and the layout to which it belongs. */
-export interface PlacedKey extends LayoutKey {
+export interface RegistrationKey extends LayoutKey {
   readonly layout: LayoutName
 }
 
 /** Returns the keys in write order. They are removed in reverse order. */
-export function keysOf(
+export function registrationKeysOf(
   instance: ServiceInstance,
   layouts: readonly LayoutName[],
-  placement: Placement,
-): readonly PlacedKey[] {
-  return layouts.flatMap((layout) => LAYOUTS[layout](instance, placement).map((key) => ({ ...key, layout })))
+  settings: LayoutSettings,
+): readonly RegistrationKey[] {
+  return layouts.flatMap((layout) => LAYOUTS[layout](instance, settings).map((key) => ({ ...key, layout })))
 }
 
 /** Parses a comma-separated list. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` for an unknown layout, or two with the same keys. */

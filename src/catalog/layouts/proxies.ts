@@ -16,8 +16,8 @@ export const backendsLayout: Layout = (instance, { exposedPort }) => {
   const directory = `/backends/${sanitizeName(instance.name)}`
   const shortId = createHash('sha256').update(instance.id).digest('hex').slice(0, SHORT_ID_CHARS)
   return [
-    { path: `${directory}/port`, value: String(exposedPort), kind: 'common' },
-    { path: `${directory}/${shortId}`, value: formatAddress(instance), kind: 'own', identifiesOwner: true },
+    { path: `${directory}/port`, value: String(exposedPort), kind: 'serviceWide' },
+    { path: `${directory}/${shortId}`, value: formatAddress(instance), kind: 'instance', identifiesOwner: true },
   ]
 }
 
@@ -25,11 +25,11 @@ export const vulcandLayout: Layout = (instance) => {
   if (!isRoutable(instance)) return []
   const directory = `/vulcand/backends/${sanitizeName(instance.name)}`
   return [
-    { path: `${directory}/backend`, value: '{"Type":"http"}', kind: 'shared' },
+    { path: `${directory}/backend`, value: '{"Type":"http"}', kind: 'permanent' },
     {
       path: `${directory}/servers/${toPathSegment(instance.id)}`,
       value: JSON.stringify({ URL: urlOf(instance) }),
-      kind: 'own',
+      kind: 'instance',
       identifiesOwner: true,
     },
   ]
@@ -41,8 +41,8 @@ export const traefik1Layout: Layout = (instance) => {
   const directory = `/traefik/backends/${sanitizeName(instance.name)}/servers/${toPathSegment(instance.id)}`
   return [
     { path: directory, value: '', kind: 'directory' },
-    { path: `${directory}/weight`, value: String(instance.weight), kind: 'inside' },
-    { path: `${directory}/url`, value: urlOf(instance), kind: 'inside', identifiesOwner: true },
+    { path: `${directory}/weight`, value: String(instance.weight), kind: 'inDirectory' },
+    { path: `${directory}/url`, value: urlOf(instance), kind: 'inDirectory', identifiesOwner: true },
   ]
 }
 

@@ -23,7 +23,7 @@ export const META_NAME = '_meta'
 /** The key `_meta/<id>~unconfirmed` marks an instance whose expiry a member is delaying. Its value is the end of that delay. */
 export const UNCONFIRMED_SUFFIX = '~unconfirmed'
 /** The longest name, id and address together for an instance without a record. Anything longer is not a registration, and fits no record. */
-const BARE_CHARS_MAX = 8 * 1024
+const RECORDLESS_CHARS_MAX = 8 * 1024
 
 /** The directory of a service. @param prefix The normalized path of the services directory. */
 export function serviceDirectory(prefix: string, service: string): string {
@@ -38,16 +38,16 @@ export function metaDirectory(prefix: string, service: string): string {
 export const registratorLayout: Layout = (instance, { prefix }) => {
   const { name, id } = instance
   const path = `${metaDirectory(prefix, name)}/${id}`
-  const meta = { path, value: renderRecord(instance), kind: 'own', identifiesOwner: true } as const
+  const meta = { path, value: renderRecord(instance), kind: 'instance', identifiesOwner: true } as const
   if (!isRoutable(instance)) return [meta]
-  return [meta, { path: `${serviceDirectory(prefix, name)}/${id}`, value: formatAddress(instance), kind: 'own' }]
+  return [meta, { path: `${serviceDirectory(prefix, name)}/${id}`, value: formatAddress(instance), kind: 'instance' }]
 }
 
 export const jsonLayout: Layout = (instance, { prefix }) => {
   if (!isRoutable(instance)) return []
   const { name, id } = instance
   const path = `${serviceDirectory(prefix, name)}/${id}`
-  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
+  return [{ path, value: renderRecord(instance), kind: 'instance', identifiesOwner: true }]
 }
 
 /**
@@ -70,7 +70,7 @@ export function readInstance(
   const address = parseAddress(value)
   if (address === undefined) return parseRecord(service, id, value)
   if (record !== undefined) return { ...record, ...address }
-  if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
+  if (service.length + id.length + value.length > RECORDLESS_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
 }
 

@@ -15,13 +15,13 @@ export const skydns2Layout: Layout = (instance, { domain }) => {
   if (!isRoutable(instance)) return []
   const { name, id } = instance
   const path = `${skydns2Directory(domain, name)}/${toDnsLabel(id)}`
-  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
+  return [{ path, value: renderRecord(instance), kind: 'instance', identifiesOwner: true }]
 }
 
 export const skydns2PlainLayout: Layout = (instance, { domain }) => {
   if (!isRoutable(instance)) return []
   const path = `${skydns2PlainDirectory(domain, instance.name)}/${instance.id}`
-  return [{ path, value: renderRecord(instance), kind: 'own', identifiesOwner: true }]
+  return [{ path, value: renderRecord(instance), kind: 'instance', identifiesOwner: true }]
 }
 
 /** The directory of a service's records in the layout `skydns2`. */

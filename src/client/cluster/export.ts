@@ -11,7 +11,7 @@ import type { StreamingResponse } from '../transport/transport.ts'
 
 /** The summary of a finished export. */
 export interface ExportSummary {
-  /** Store index of the copy. */
+  /** The store index of the export. */
   readonly index: number
   readonly clusterId: string
   /** Whether hidden keys are included. */
@@ -23,29 +23,29 @@ export interface ExportSummary {
 const EXPORT_TIMEOUT_MS = 180_000
 
 /** See `MusterClient.snapshot`. */
-export async function exportTo(http: Http, into: Writable, options: CallOptions): Promise<ExportSummary> {
+export async function exportTo(http: Http, destination: Writable, options: CallOptions): Promise<ExportSummary> {
   const call = { ...options, timeoutMs: options.timeoutMs ?? EXPORT_TIMEOUT_MS }
-  const { open, hidden } = await openExport(http, call)
+  const { response, hidden } = await openExport(http, call)
   let bytes = 0
-  async function* counted(): AsyncGenerator<Buffer, void, void> {
+  async function* countedChunks(): AsyncGenerator<Buffer, void, void> {
     try {
-      for await (const chunk of open.body as AsyncIterable<Buffer>) {
+      for await (const chunk of response.body as AsyncIterable<Buffer>) {
         bytes += chunk.length
         yield chunk
       }
     } catch (error) {
-      throw toBodyError(error, open.endpoint, http, options.signal)
+      throw toBodyError(error, response.endpoint, http, options.signal)
     }
   }
-  await pipeline(counted(), into)
-  return { index: open.index, clusterId: open.clusterId, hidden, bytes }
+  await pipeline(countedChunks(), destination)
+  return { index: response.index, clusterId: response.clusterId, hidden, bytes }
 }
 
-async function openExport(http: Http, call: CallOptions): Promise<{ open: StreamingResponse; hidden: boolean }> {
+async function openExport(http: Http, call: CallOptions): Promise<{ response: StreamingResponse; hidden: boolean }> {
   try {
-    return { open: await http.open({ ...call, method: 'GET', target: '/muster/v1/export?path=/' }), hidden: true }
+    return { response: await http.open({ ...call, method: 'GET', target: '/muster/v1/export?path=/' }), hidden: true }
   } catch (error) {
     if (!(error instanceof ApiError) || ![401, 403, 404].includes(error.status)) throw error
   }
-  return { open: await http.open({ ...call, method: 'GET', target: '/v2/keys/?recursive=true' }), hidden: false }
+  return { response: await http.open({ ...call, method: 'GET', target: '/v2/keys/?recursive=true' }), hidden: false }
 }

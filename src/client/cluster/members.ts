@@ -115,7 +115,7 @@ export class Members {
 
 /** The same error as the API returns. */
 function noSuchMember(id: string): ApiError {
-  return new ApiError(404, 0, `No such member: ${id}`, '', 0, { reads: true })
+  return new ApiError(404, 0, `No such member: ${id}`, '', 0, { isRead: true })
 }
 
 function memberOf(body: JsonBody): Member {

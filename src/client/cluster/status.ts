@@ -18,7 +18,10 @@ export interface Status {
   readonly member: { readonly id: string; readonly name: string }
   /** Empty if the server does not report it. */
   readonly clusterId: string
-  /** The cluster incarnation, which distinguishes clusters that were created with the same id. Missing if the server does not report it. */
+  /**
+   * The cluster incarnation: a random id from the bootstrap, which distinguishes clusters that were created with the same cluster id.
+   * Missing if the server does not report it.
+   */
   readonly founding?: string
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
   /** The leader's id. Undefined if the server knows of no leader. */

@@ -8,7 +8,7 @@ import { ClientError } from '../errors.ts'
 import { closedError } from '../transport/failures.ts'
 import type { Position } from '../watch/history.ts'
 import { CoordinationError } from './errors.ts'
-import { Keeper } from './keeper.ts'
+import { KeepAliveGroup } from './keep-alive-group.ts'
 import { type QueueClient, type QueueEntry, type QueueTicket, queueDirectory, readQueue, takeTicket } from './queue.ts'
 import type { Session, SessionOptions } from './session.ts'
 
@@ -36,7 +36,7 @@ export interface Term {
   readonly remainingMs: number
 }
 
-/** The current state of a candidate. */
+/** The current state of a candidate: follower, or leader with its term. */
 export type Standing = { readonly state: 'follower' } | ({ readonly state: 'leader' } & Term)
 
 /** The current leader, as observers see it. */
@@ -80,10 +80,10 @@ export class Election {
     let failures = 0
     while (signal?.aborted !== true) {
       try {
-        for await (const standing of this.#campaignOnce(value, options)) {
+        for await (const candidateState of this.#campaignOnce(value, options)) {
           failures = 0
-          if (standing.state === 'leader' || lastYielded !== 'follower') yield standing
-          lastYielded = standing.state
+          if (candidateState.state === 'leader' || lastYielded !== 'follower') yield candidateState
+          lastYielded = candidateState.state
         }
       } catch (error) {
         if (isAborted(signal)) return
@@ -105,13 +105,13 @@ export class Election {
    * @throws The error of that work; the signal's reason; otherwise as `campaign`.
    */
   async lead<T>(value: string, work: (term: Term) => Promise<T> | T, options: CampaignOptions = {}): Promise<T> {
-    for await (const standing of this.campaign(value, options)) {
-      if (standing.state === 'follower') continue
+    for await (const candidateState of this.campaign(value, options)) {
+      if (candidateState.state === 'follower') continue
       try {
-        const done = await work(standing)
-        if (!standing.signal.aborted) return done
+        const done = await work(candidateState)
+        if (!candidateState.signal.aborted) return done
       } catch (error) {
-        if (!standing.signal.aborted) throw error
+        if (!candidateState.signal.aborted) throw error
       }
     }
     throw options.signal?.reason
@@ -143,20 +143,21 @@ export class Election {
     }
   }
 
-  /** One round of a campaign, from taking a ticket in the queue to losing it. */
+  /** One round of a campaign, from taking a ticket (a key in the queue) to losing it. */
   async *#campaignOnce(value: string, { session, ttl, signal }: CampaignOptions): AsyncGenerator<Standing, void, void> {
-    const keeper = session ?? new Keeper(this.#client, { name: value, ...(ttl === undefined ? {} : { ttl }) })
+    const keepAlive =
+      session ?? new KeepAliveGroup(this.#client, { name: value, ...(ttl === undefined ? {} : { ttl }) })
     let ticket: QueueTicket | undefined
     try {
-      ticket = await takeTicket(this.#client, this.#directory, keeper, value, signal)
+      ticket = await takeTicket(this.#client, this.#directory, keepAlive, value, signal)
       yield FOLLOWER
       await ticket.untilFirst(signal)
       const termSignal = signal === undefined ? ticket.signal : AbortSignal.any([ticket.signal, signal])
-      yield leaderStanding(ticket, termSignal)
+      yield leaderStateOf(ticket, termSignal)
       await untilAborted(termSignal)
     } finally {
       await ticket?.leave()
-      if (session === undefined) await keeper.close()
+      if (session === undefined) await keepAlive.close()
     }
     if (!isAborted(signal)) yield FOLLOWER
   }
@@ -171,7 +172,7 @@ export class Election {
   }
 }
 
-function leaderStanding(ticket: QueueTicket, signal: AbortSignal): Standing {
+function leaderStateOf(ticket: QueueTicket, signal: AbortSignal): Standing {
   return {
     state: 'leader',
     fence: ticket.number,

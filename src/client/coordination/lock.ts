@@ -1,12 +1,12 @@
 /**
- * Distributed locks on top of the queue in `queue.ts`. The first ticket in the queue holds the lock.
+ * Distributed locks on top of the queue in `queue.ts`. Each waiter has a ticket (a key in the queue), and the first ticket holds the lock.
  *
  * A lock is advisory. A process that is paused, or whose timers are late, can keep running briefly after another has acquired the lock. So
  * requests made under the lock should carry `fence`, and their receiver should reject a smaller token than it has seen.
  */
 import { closedError } from '../transport/failures.ts'
 import { CoordinationError } from './errors.ts'
-import { Keeper } from './keeper.ts'
+import { KeepAliveGroup } from './keep-alive-group.ts'
 import { type QueueClient, type QueueTicket, queueDirectory, takeTicket } from './queue.ts'
 import type { Session, SessionOptions } from './session.ts'
 
@@ -74,17 +74,17 @@ export async function acquireLock(client: QueueClient, path: string, options: Lo
   }
   for (;;) {
     signal?.throwIfAborted()
-    const keeper = new Keeper(client, {
+    const keepAlive = new KeepAliveGroup(client, {
       ...(ttl === undefined ? {} : { ttl }),
       ...(name === undefined ? {} : { name }),
     })
     try {
-      const ticket = await waitInQueue(client, directory, keeper, options)
-      // The keeper exists only for this ticket, so close it when the lock is lost or released.
-      ticket.signal.addEventListener('abort', () => void keeper.close(), { once: true })
+      const ticket = await waitInQueue(client, directory, keepAlive, options)
+      // The keep-alive group exists only for this ticket, so close it when the lock is lost or released.
+      ticket.signal.addEventListener('abort', () => void keepAlive.close(), { once: true })
       return new Lock(path, ticket)
     } catch (error) {
-      await keeper.close()
+      await keepAlive.close()
       signal?.throwIfAborted()
       if (client.closed.aborted) throw closedError(false)
       // A waiter that has lost its ticket takes a new one at the end of the queue.
@@ -96,10 +96,10 @@ export async function acquireLock(client: QueueClient, path: string, options: Lo
 async function waitInQueue(
   client: QueueClient,
   directory: string,
-  keeper: Keeper,
+  keepAlive: KeepAliveGroup,
   { signal, onWait }: LockOptions,
 ): Promise<QueueTicket> {
-  const ticket = await takeTicket(client, directory, keeper, keeper.name, signal)
+  const ticket = await takeTicket(client, directory, keepAlive, keepAlive.name, signal)
   try {
     await ticket.untilFirst(signal, onWait)
     return ticket

@@ -14,8 +14,8 @@ import type { Keys } from '../keys/keys.ts'
 import type { Position } from '../watch/history.ts'
 import { bootClockNowMs } from './boot-clock.ts'
 import { CoordinationError } from './errors.ts'
-import type { Keeper, KeeperClient } from './keeper.ts'
-import type { KeptKey } from './kept-key.ts'
+import type { KeepAliveClient, KeepAliveGroup } from './keep-alive-group.ts'
+import type { KeepAliveKey } from './keep-alive-key.ts'
 import { removeOwnKey, removeTicket } from './removal.ts'
 
 /** The most attempts to create a ticket while the outcome of each is unknown. */
@@ -28,7 +28,7 @@ const CLEANUP_READ_TIMEOUT_MS = 3_000
 const REMOVAL_ACTIONS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
 
 /** The client methods that a queue needs. */
-export type QueueClient = KeeperClient & Pick<Keys, 'get' | 'create' | 'watch'>
+export type QueueClient = KeepAliveClient & Pick<Keys, 'get' | 'create' | 'watch'>
 
 /** Any client's ticket, as read from the store. */
 export interface QueueEntry {
@@ -85,8 +85,8 @@ export async function readQueue(
 export class QueueTicket {
   readonly #client: QueueClient
   readonly #directory: string
-  readonly #keeper: Keeper
-  readonly #key: KeptKey
+  readonly #keepAlive: KeepAliveGroup
+  readonly #key: KeepAliveKey
   readonly #id: string
   /** An attempt to create the key had an unknown outcome, so a duplicate may exist. */
   readonly #mayHaveDuplicate: boolean
@@ -94,14 +94,14 @@ export class QueueTicket {
   readonly number: number
 
   /** Use `takeTicket` to get one. */
-  constructor(client: QueueClient, directory: string, keeper: Keeper, created: CreatedTicket) {
+  constructor(client: QueueClient, directory: string, keepAlive: KeepAliveGroup, created: CreatedTicket) {
     this.#client = client
     this.#directory = directory
-    this.#keeper = keeper
+    this.#keepAlive = keepAlive
     this.#id = created.id
     this.#mayHaveDuplicate = created.mayHaveDuplicate
     this.number = created.number
-    this.#key = keeper.keep(created.path, created.sentAtMs)
+    this.#key = keepAlive.keep(created.path, created.sentAtMs)
   }
 
   get path(): string {
@@ -158,7 +158,7 @@ export class QueueTicket {
   /** Aborts the signal, then deletes the key. A ticket that is already lost is left to expire. Never rejects. */
   async leave(): Promise<void> {
     if (this.signal.aborted) return
-    this.#keeper.drop(this.#key, new CoordinationError('MUSTER_LOCK_RELEASED', `"${this.path}" was given back`))
+    this.#keepAlive.drop(this.#key, new CoordinationError('MUSTER_LOCK_RELEASED', `"${this.path}" was given back`))
     await removeTicket(this.#client, this.path)
     if (this.#mayHaveDuplicate) await removeById(this.#client, this.#directory, this.#id)
   }
@@ -180,7 +180,7 @@ export class QueueTicket {
       'MUSTER_LOCK_LOST',
       `"${this.path}" is gone: its TTL ended or somebody removed it`,
     )
-    this.#keeper.drop(this.#key, error)
+    this.#keepAlive.drop(this.#key, error)
     return error
   }
 }
@@ -206,7 +206,7 @@ interface CreatedTicket {
 }
 
 /**
- * Takes a ticket at the end of a queue, with the keeper's TTL.
+ * Takes a ticket at the end of a queue, with the TTL of the keep-alive group.
  *
  * @param value Visible to other clients. See `QueueEntry`.
  * @throws CoordinationError if the session has ended; ClientError; the signal's reason.
@@ -214,17 +214,17 @@ interface CreatedTicket {
 export async function takeTicket(
   client: QueueClient,
   directory: string,
-  keeper: Keeper,
+  keepAlive: KeepAliveGroup,
   value: string,
   signal: AbortSignal | undefined,
 ): Promise<QueueTicket> {
   const id = randomBytes(12).toString('base64url')
-  const ticketRequest: TicketRequest = { id, text: JSON.stringify({ id, value }), ttl: keeper.ttl, mayExist: false }
-  const stopSignal = signal === undefined ? keeper.signal : AbortSignal.any([keeper.signal, signal])
+  const ticketRequest: TicketRequest = { id, text: JSON.stringify({ id, value }), ttl: keepAlive.ttl, mayExist: false }
+  const stopSignal = signal === undefined ? keepAlive.signal : AbortSignal.any([keepAlive.signal, signal])
   try {
     const created = await createTicketKey(client, directory, ticketRequest, stopSignal)
     stopSignal.throwIfAborted()
-    return new QueueTicket(client, directory, keeper, created)
+    return new QueueTicket(client, directory, keepAlive, created)
   } catch (error) {
     // The key may exist despite the error, and would block all later waiters.
     if (ticketRequest.mayExist) await removeById(client, directory, id)

@@ -12,8 +12,9 @@ const DELAY_MS_MIN = 50
 const DELAY_MS_MAX = 500
 
 /**
- * Deletes a ticket, and then the queue's directory if it is empty, so that unused lock names leave nothing behind. This is safe against new
- * waiters: the deletion fails on a non-empty directory, and a new ticket recreates it. Never rejects.
+ * Deletes a ticket (a key in the queue of a lock or election), and then the queue's directory if it is empty, so that unused lock names
+ * leave nothing behind. This is safe against new waiters: the deletion fails on a non-empty directory, and a new ticket recreates it. Never
+ * rejects.
  */
 export async function removeTicket(client: Pick<Keys, 'delete'>, path: string): Promise<void> {
   const directory = path.slice(0, path.lastIndexOf('/'))

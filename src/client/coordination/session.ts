@@ -7,30 +7,30 @@ import { ApiError } from '../errors.ts'
 import type { Keys } from '../keys/keys.ts'
 import { bootClockNowMs } from './boot-clock.ts'
 import { CoordinationError } from './errors.ts'
-import { Keeper, type KeeperClient, type KeeperOptions } from './keeper.ts'
-import { KeptKey } from './kept-key.ts'
+import { type KeepAliveClient, KeepAliveGroup, type KeepAliveOptions } from './keep-alive-group.ts'
+import { KeepAliveKey } from './keep-alive-key.ts'
 
 const DIRECTORY = '/_sessions'
 
-export interface SessionOptions extends KeeperOptions {
+export interface SessionOptions extends KeepAliveOptions {
   /** Aborts the opening. Later it closes the session. */
   readonly signal?: AbortSignal | undefined
 }
 
 /** The client methods that a session needs. */
-export type SessionClient = KeeperClient & Pick<Keys, 'add'>
+export type SessionClient = KeepAliveClient & Pick<Keys, 'add'>
 
 /** A session that is open until it is lost or closed. */
-export class Session extends Keeper {
+export class Session extends KeepAliveGroup {
   /** 32 hex digits. */
   readonly id = randomBytes(16).toString('hex')
   /** The session's hidden key in the store. */
   readonly key = `${DIRECTORY}/${this.id}`
   readonly #client: SessionClient
-  #ownKey: KeptKey | undefined
+  #ownKey: KeepAliveKey | undefined
 
   /** Use `openSession` to get one. @throws RangeError for an invalid TTL. */
-  constructor(client: SessionClient, options: KeeperOptions) {
+  constructor(client: SessionClient, options: KeepAliveOptions) {
     super(client, options)
     this.#client = client
   }
@@ -52,13 +52,15 @@ export class Session extends Keeper {
         throw error
       }
     }
-    const ownKey = new KeptKey(this.#client, this.key, this.ttl, sentAtMs, (_key, _loss, error) => this.lose(error))
+    const ownKey = new KeepAliveKey(this.#client, this.key, this.ttl, sentAtMs, (_key, _loss, error) =>
+      this.endAsLost(error),
+    )
     this.#ownKey = ownKey
     if (this.signal.aborted) ownKey.end(this.signal.reason)
     else this.signal.addEventListener('abort', () => ownKey.end(this.signal.reason), { once: true })
   }
 
-  protected override ownPaths(): readonly string[] {
+  protected override extraPathsToDelete(): readonly string[] {
     return [this.key]
   }
 }

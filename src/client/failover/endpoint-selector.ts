@@ -43,13 +43,16 @@ export class EndpointSelector {
     this.#urls = [...new Set([...this.#urls.filter((url) => wanted.has(url)), ...wanted])]
   }
 
-  /** All URLs, best first: the one in use, those without failures, then the rest. Avoided ones come last, sorted by remaining time. */
+  /**
+   * All URLs, best first: the one in use, those without failures, then the rest. Recently failed ones, which are avoided for a while, come
+   * last, sorted by remaining time.
+   */
   ordered(): readonly string[] {
     if (this.#failures.size === 0) return this.#urls
     const nowMs = performance.now()
-    const leftMs = (url: string): number => Math.max(0, (this.#failures.get(url)?.avoidUntilMs ?? 0) - nowMs)
+    const remainingAvoidMs = (url: string): number => Math.max(0, (this.#failures.get(url)?.avoidUntilMs ?? 0) - nowMs)
     const penalty = (url: string): number => Number(url !== this.#urls[0] && this.#failures.has(url))
-    return this.#urls.toSorted((a, b) => leftMs(a) - leftMs(b) || penalty(a) - penalty(b))
+    return this.#urls.toSorted((a, b) => remainingAvoidMs(a) - remainingAvoidMs(b) || penalty(a) - penalty(b))
   }
 
   isAvoided(url: string): boolean {

@@ -1,5 +1,6 @@
 /**
- * The list of a client's servers: the given URLs and those learned from the cluster, with the rank, leader state and staleness of each.
+ * The list of a client's servers: the URLs that the user gave and those learned from the cluster, with the rank, leader state and staleness
+ * of each.
  *
  * `endpoint-selector.ts` picks the one in use.
  */
@@ -76,7 +77,7 @@ export class Endpoints {
   }
 
   /** The URLs that rank before the one in use, best first, except those that have failed recently. */
-  get preferred(): readonly string[] {
+  get betterRankedUrls(): readonly string[] {
     const urls = this.#all.toSorted((a, b) => a.rank - b.rank).map(({ url }) => url)
     return urls.slice(0, urls.indexOf(this.current)).filter((url) => !this.#selector.isAvoided(url))
   }
@@ -136,7 +137,7 @@ export class Endpoints {
    *
    * @param found The result of the user's `findEndpoints`. These count as given.
    */
-  learn(advertised: readonly string[], found: readonly string[] = []): void {
+  setLearnedUrls(advertised: readonly string[], found: readonly string[] = []): void {
     const foundOrigins = found.slice(0, ENDPOINTS_MAX).flatMap((text) => URL.parse(text)?.origin ?? [])
     this.#givenOrigins = new Set([...this.#given.map(originOf), ...foundOrigins])
     const texts = [...advertised, ...found]
@@ -189,10 +190,10 @@ export function originOf(endpoint: string): string {
 
 /** Plain HTTP is allowed on loopback, and in a list with both schemes, as while a cluster migrates to TLS. @throws RangeError */
 function requireTls(urls: readonly string[]): void {
-  const exposed = urls.find((url) => !LOOPBACK.test(url))
-  if (exposed === undefined || urls.some((url) => url.startsWith('https:'))) return
+  const remoteUrl = urls.find((url) => !LOOPBACK.test(url))
+  if (remoteUrl === undefined || urls.some((url) => url.startsWith('https:'))) return
   throw new RangeError(
-    `a CA or a certificate is given, but ${exposed} has no TLS: use ${exposed.replace('http:', 'https:')}, or give neither`,
+    `a CA or a certificate is given, but ${remoteUrl} has no TLS: use ${remoteUrl.replace('http:', 'https:')}, or give neither`,
   )
 }
 

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import process from 'node:process'
 import type { Duplex } from 'node:stream'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
-import { IdentityRefused } from '../transport/failures.ts'
+import { IdentityRefusedError } from '../transport/failures.ts'
 
 /** muster and etcd serve this path without a login. */
 export const MEMBERS_PATH = '/v2/members'
@@ -11,7 +11,7 @@ export const MEMBERS_PATH = '/v2/members'
 export const IDENTIFY_HEADER = 'muster-identify'
 
 /** How much of a failed response is kept for the error message. */
-const REFUSAL_CHARACTERS_MAX = 4096
+const ERROR_BODY_CHARS_MAX = 4096
 
 /**
  * Requests the cluster identity over the socket, without a login. The socket stays open for the real request.
@@ -28,10 +28,10 @@ export async function fetchIdentity(origin: string, socket: Duplex): Promise<Clu
   })
   const released = new Promise((resolve) => request.on('close', resolve))
   let text = ''
-  for await (const chunk of response.setEncoding('utf8')) text = (text + chunk).slice(0, REFUSAL_CHARACTERS_MAX)
+  for await (const chunk of response.setEncoding('utf8')) text = (text + chunk).slice(0, ERROR_BODY_CHARS_MAX)
   const { statusCode: status = 0 } = response
   // etcd 0.4 has no such path.
-  if (status !== 200 && status !== 404) throw new IdentityRefused(status, text)
+  if (status !== 200 && status !== 404) throw new IdentityRefusedError(status, text)
   await released
   if (!socket.writable)
     throw new Error(`it closed the connection after GET ${MEMBERS_PATH}: it must support keep-alive`)

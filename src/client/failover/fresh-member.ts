@@ -1,7 +1,7 @@
 /** Finds a member with fresh data for a read, after another member has marked its response as stale. */
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
+import type { ClusterGuard } from './cluster-guard.ts'
 import type { Endpoints } from './endpoints.ts'
-import type { OwnCluster } from './own-cluster.ts'
 
 /** A member responds with 200 here only if it has a leader and is not stale. It responds at once, and needs no login. */
 const LEADER_PATH = '/v2/members/leader'
@@ -10,58 +10,59 @@ const BACKOFF_FACTOR = 10
 const BACKOFF_MS_MIN = 1_000
 
 /** The parts of the client that the search uses. */
-export interface FreshSearchPort {
+export interface FreshMemberSearchClient {
   readonly endpoints: Endpoints
-  readonly cluster: OwnCluster
+  readonly clusterGuard: ClusterGuard
   /** Resolves to undefined unless the status is 200. */
   probe(url: string, target: string, isAnonymous: boolean): Promise<{ readonly identity: ClusterIdentity } | undefined>
   learnMembers(): Promise<void>
 }
 
 /** The first of these members to confirm that it is fresh. Undefined if none does. */
-export function firstFresh(http: FreshSearchPort, urls: readonly string[]): Promise<string | undefined> {
+export function findFreshMember(http: FreshMemberSearchClient, urls: readonly string[]): Promise<string | undefined> {
   const probes = urls.map(async (url) => {
     const response = await http.probe(url, LEADER_PATH, true)
-    if (response === undefined || !http.cluster.matches(url, response.identity)) throw new Error('not fresh')
+    if (response === undefined || !http.clusterGuard.matches(url, response.identity)) throw new Error('not fresh')
     return url
   })
   return Promise.any(probes).catch(() => undefined)
 }
 
 /** Runs one search at a time, which all reads of a client share. */
-export class FreshSearch {
-  readonly #http: FreshSearchPort
+export class FreshMemberSearch {
+  readonly #http: FreshMemberSearchClient
   #search: Promise<boolean> | undefined
   #backoffUntilMs = 0
 
-  constructor(http: FreshSearchPort) {
+  constructor(http: FreshMemberSearchClient) {
     this.#http = http
   }
 
   /** Switches the client from a stale member to a fresh one. @returns whether it found one. */
-  async switchFrom(stale: string): Promise<boolean> {
+  async switchFrom(staleUrl: string): Promise<boolean> {
     if (performance.now() < this.#backoffUntilMs) return false
-    this.#search ??= this.#find(stale).finally(() => (this.#search = undefined))
+    this.#search ??= this.#find(staleUrl).finally(() => (this.#search = undefined))
     return this.#search
   }
 
-  async #find(stale: string): Promise<boolean> {
+  async #find(staleUrl: string): Promise<boolean> {
     const { endpoints } = this.#http
     const beganMs = performance.now()
     const searchExcept = (skipped: readonly string[]): Promise<string | undefined> =>
-      firstFresh(
+      findFreshMember(
         this.#http,
         endpoints.urls.filter((url) => !skipped.includes(url)),
       )
     const known = endpoints.urls
-    const fresh = (await searchExcept([stale])) ?? (await this.#http.learnMembers().then(() => searchExcept(known)))
-    if (fresh === undefined) {
+    const freshUrl =
+      (await searchExcept([staleUrl])) ?? (await this.#http.learnMembers().then(() => searchExcept(known)))
+    if (freshUrl === undefined) {
       const nowMs = performance.now()
       this.#backoffUntilMs = nowMs + Math.max(BACKOFF_MS_MIN, BACKOFF_FACTOR * (nowMs - beganMs))
       return false
     }
-    endpoints.updateStale(fresh, false)
-    endpoints.markHealthy(fresh)
+    endpoints.updateStale(freshUrl, false)
+    endpoints.markHealthy(freshUrl)
     return true
   }
 }

@@ -9,7 +9,7 @@ import { ClientError } from '../errors.ts'
 import type { Endpoints } from './endpoints.ts'
 
 /** Consecutive checks without a leader before the client fails over. A single one may just be an election. */
-const MISSES_MAX = 2
+const LEADERLESS_CHECKS_MAX = 2
 /** After a check without a leader, the next one follows after this fraction of the interval. */
 const RECHECK_FACTOR = 0.4
 /** Spreads the checks of clients that started together. */
@@ -17,7 +17,7 @@ const JITTER = 0.2
 const POSTPONED_MS_MAX = 60_000
 
 /** The parts of the client that the check uses. */
-export interface LeaderCheckPort {
+export interface LeaderCheckClient {
   readonly endpoints: Pick<Endpoints, 'isLeaderless' | 'setHasLeader'>
   /** Whether a server has a leader. True if it cannot report that. Rejects if the server does not respond. */
   hasLeader(endpoint: string): Promise<boolean>
@@ -39,49 +39,49 @@ export interface LeaderCheckListener {
 const SERVERS_MAX = 200
 
 interface CheckedServer {
-  readonly waiting: Set<LeaderCheckListener>
+  readonly listeners: Set<LeaderCheckListener>
   timer: NodeJS.Timeout | undefined
   /** The `performance.now()` time of the next check. It is kept between polls, so that short polls cannot postpone the check forever. */
   dueMs: number
   /** Consecutive checks that found no leader. */
-  misses: number
+  leaderlessChecks: number
 }
 
 /** Runs the leader checks for all watches of one client. */
 export class LeaderCheck {
-  readonly #http: LeaderCheckPort
+  readonly #http: LeaderCheckClient
   readonly #intervalMs: number
   readonly #servers = new Map<string, CheckedServer>()
 
   /** @param intervalMs The time between checks. 0 disables them. */
-  constructor(http: LeaderCheckPort, intervalMs: number) {
+  constructor(http: LeaderCheckClient, intervalMs: number) {
     this.#http = http
     this.#intervalMs = intervalMs
   }
 
   /** Registers a watch that waits at a server. @returns a function to call when the wait has ended. */
-  begin(endpoint: string, listener: LeaderCheckListener): () => void {
+  addListener(endpoint: string, listener: LeaderCheckListener): () => void {
     if (this.#intervalMs === 0) return () => {}
     const server = this.#serverOf(endpoint)
-    server.waiting.add(listener)
-    if (server.waiting.size === 1) this.#schedule(endpoint, server)
+    server.listeners.add(listener)
+    if (server.listeners.size === 1) this.#schedule(endpoint, server)
     return () => {
-      if (server.waiting.delete(listener) && server.waiting.size === 0) clearTimeout(server.timer)
+      if (server.listeners.delete(listener) && server.listeners.size === 0) clearTimeout(server.timer)
     }
   }
 
   /** Postpones the next check, because the server has just shown that it has a leader. */
   postpone(endpoint: string, forMs: number): void {
     const server = this.#servers.get(endpoint)
-    if (server === undefined || server.misses > 0 || this.#http.endpoints.isLeaderless(endpoint)) return
+    if (server === undefined || server.leaderlessChecks > 0 || this.#http.endpoints.isLeaderless(endpoint)) return
     server.dueMs = Math.max(server.dueMs, performance.now() + Math.min(forMs, POSTPONED_MS_MAX))
-    if (server.waiting.size > 0) this.#schedule(endpoint, server)
+    if (server.listeners.size > 0) this.#schedule(endpoint, server)
   }
 
   /** Stops all checks when the client closes. A listener may still be registered: an ended stream can have unread events. */
   close(): void {
-    for (const { waiting, timer } of this.#servers.values()) {
-      waiting.clear()
+    for (const { listeners, timer } of this.#servers.values()) {
+      listeners.clear()
       clearTimeout(timer)
     }
   }
@@ -89,15 +89,15 @@ export class LeaderCheck {
   #serverOf(endpoint: string): CheckedServer {
     const known = this.#servers.get(endpoint)
     if (known !== undefined) return known
-    for (const [other, { waiting }] of this.#servers) {
+    for (const [other, { listeners }] of this.#servers) {
       if (this.#servers.size < SERVERS_MAX) break
-      if (waiting.size === 0) this.#servers.delete(other)
+      if (listeners.size === 0) this.#servers.delete(other)
     }
     const server = {
-      waiting: new Set<LeaderCheckListener>(),
+      listeners: new Set<LeaderCheckListener>(),
       timer: undefined,
       dueMs: this.#dueIn(this.#intervalMs),
-      misses: 0,
+      leaderlessChecks: 0,
     }
     this.#servers.set(endpoint, server)
     return server
@@ -118,26 +118,26 @@ export class LeaderCheck {
     server.dueMs = this.#dueIn(this.#intervalMs)
     try {
       const hasLeader = await this.#http.hasLeader(endpoint)
-      server.misses = hasLeader ? 0 : server.misses + 1
+      server.leaderlessChecks = hasLeader ? 0 : server.leaderlessChecks + 1
       if (hasLeader && endpoints.isLeaderless(endpoint)) {
         endpoints.setHasLeader(endpoint, true)
-        for (const { onLeaderBack } of server.waiting) onLeaderBack()
+        for (const { onLeaderBack } of server.listeners) onLeaderBack()
       }
     } catch {
       // Notify the polls, because a machine that has vanished does not close their connections.
-      for (const { onUnreachable } of server.waiting) onUnreachable?.()
+      for (const { onUnreachable } of server.listeners) onUnreachable?.()
     }
-    if (server.misses > 0) server.dueMs = this.#dueIn(this.#intervalMs * RECHECK_FACTOR)
-    if (server.misses >= MISSES_MAX) {
-      server.misses = 0
+    if (server.leaderlessChecks > 0) server.dueMs = this.#dueIn(this.#intervalMs * RECHECK_FACTOR)
+    if (server.leaderlessChecks >= LEADERLESS_CHECKS_MAX) {
+      server.leaderlessChecks = 0
       endpoints.setHasLeader(endpoint, false)
       const error = noLeaderError(endpoint)
       this.#http.failOver(endpoint, error)
-      const waiting = [...server.waiting]
-      server.waiting.clear()
-      for (const { onLeaderless } of waiting) onLeaderless(error)
+      const listeners = [...server.listeners]
+      server.listeners.clear()
+      for (const { onLeaderless } of listeners) onLeaderless(error)
     }
-    if (server.waiting.size > 0) this.#schedule(endpoint, server)
+    if (server.listeners.size > 0) this.#schedule(endpoint, server)
   }
 }
 

@@ -5,7 +5,7 @@
  */
 
 const RETRIES_MAX = 100
-/** Lean clients get a smaller budget, because thousands of them retry at the same time. */
+/** Lean clients (option `lean`: agents that mostly renew TTLs) get a smaller budget, because thousands of them retry at the same time. */
 const LEAN_RETRIES_MAX = 10
 const RESPONSES_PER_RETRY = 10
 

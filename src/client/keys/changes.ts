@@ -105,7 +105,7 @@ export class TxnError extends ApiError {
 type ChangeCallOptions = Pick<Request, 'signal' | 'timeoutMs' | 'attemptsMax' | 'endpoint'>
 
 export async function transact(http: Http, prefix: Prefix, txn: Txn, call: ChangeCallOptions): Promise<Committed> {
-  const withFullKey = <T extends { readonly key: string }>(part: T): T => ({ ...part, key: prefix.full(part.key) })
+  const withFullKey = <T extends { readonly key: string }>(part: T): T => ({ ...part, key: prefix.toFullKey(part.key) })
   const body = { ...txn, conditions: txn.conditions?.map(withFullKey), changes: txn.changes.map(withFullKey) }
   return parseCommitted(await post(http, 'txn', body, call), prefix)
 }
@@ -128,7 +128,7 @@ export async function planRevert(
 ): Promise<readonly PlannedChange[]> {
   const response = await post(http, 'revert', { index, dryRun: true }, { ...call, repeatable: true })
   const { changes } = bodyOf<{ readonly changes: readonly PlannedChange[] }>(response)
-  return changes.map((change) => ({ ...change, key: prefix.relative(change.key) }))
+  return changes.map((change) => ({ ...change, key: prefix.toRelativePath(change.key) }))
 }
 
 export async function readHistory(
@@ -139,9 +139,9 @@ export async function readHistory(
   call: ChangeCallOptions,
 ): Promise<HistoryPage> {
   const { before, limit, quorum } = query
-  const target = `/muster/v1/history?${encodeQuery({ key: prefix.full(path), before, limit, quorum })}`
+  const target = `/muster/v1/history?${encodeQuery({ key: prefix.toFullKey(path), before, limit, quorum })}`
   const page = bodyOf<HistoryPage>(await http.request({ ...call, method: 'GET', target }))
-  return { ...page, events: page.events.map((event) => prefix.change(event)) }
+  return { ...page, events: page.events.map((event) => prefix.relativeChange(event)) }
 }
 
 function post(
@@ -155,14 +155,14 @@ function post(
 
 function parseCommitted(response: Response, prefix: Prefix): Committed {
   const { index, events } = bodyOf<Committed>(response)
-  return { index, events: events.map((event) => prefix.event(event)) }
+  return { index, events: events.map((event) => prefix.relativeEvent(event)) }
 }
 
 function bodyOf<Body>(response: Response): Body {
   const body = tryParseJson(response.text)
   if (response.status === 200) {
     if (typeof body?.['index'] === 'number') return body as Body
-    throw badResponseError(`not what muster sends: ${response.text.slice(0, 100)}`, undefined, response.reads)
+    throw badResponseError(`not what muster sends: ${response.text.slice(0, 100)}`, undefined, response.isRead)
   }
   const error = errorOf(response)
   if (error.code === 0 && error.status === 404) {

@@ -1,5 +1,6 @@
 /**
- * Reads the keys of a document that `muster apply` wrote, needing only the permissions on its directory.
+ * Reads the keys of a document (a YAML, TOML or JSON file that `muster apply` wrote as keys), needing only the permissions on its
+ * directory.
  *
  * It lists the directory, then reads the shapes (hidden keys that record lists, order and types) and the hidden keys that they name. It
  * retries until all reads are consistent.
@@ -7,7 +8,7 @@
 
 import pMap from 'p-map'
 import { ErrorCode } from '../../api.ts'
-import { assemble } from '../../document/assemble.ts'
+import { assembleDocument } from '../../document/assemble.ts'
 import { type DocumentValue, jsonOf, valueOfDocument } from '../../document/json.ts'
 import { type DocumentNode, isWithin, parentOf, selfAndAncestors, walk } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, type Shapes, shapeKey } from '../../document/shape.ts'
@@ -44,7 +45,7 @@ export interface StoredDocument {
   /** The store index of the listing. */
   readonly index: number
   /** The root node of the listing. Undefined if the path does not exist. */
-  readonly top: NodeJson | undefined
+  readonly root: NodeJson | undefined
   /** The keys by path, excluding the prefix itself. A directory comes before its contents. */
   readonly keys: ReadonlyMap<string, StoredDocumentKey>
   /** The shapes by directory, including those of the prefix's ancestors. */
@@ -72,7 +73,7 @@ export async function readStoredDocument(
     const documentRead = new DocumentRead(client, prefix, options)
     await documentRead.read()
     // A missing key has no index to show when it was deleted, so it may indicate a torn read. Retry once, then accept it.
-    if (!documentRead.isTorn && (attempt > 1 || !documentRead.lacksKey)) return documentRead
+    if (!documentRead.isTorn && (attempt > 1 || !documentRead.isHiddenKeyMissing)) return documentRead
   }
   throw new ClientError('MUSTER_CLIENT_ANSWER_CUT', `${prefix} kept changing while it was read; try again`, {
     definite: true,
@@ -81,32 +82,32 @@ export async function readStoredDocument(
 }
 
 /** Assembles the document. Keys with a TTL are left out, because they belong to the programs that renew them. */
-export function documentOf(prefix: string, { top, keys, shapes }: StoredDocument): DocumentNode {
+export function documentOf(prefix: string, { root, keys, shapes }: StoredDocument): DocumentNode {
   const permanent = [...keys].flatMap(([key, { value, expires }]) => (expires ? [] : [[key, value] as const]))
-  return assemble(prefix, new Map([[prefix, top?.value], ...permanent]), shapes)
+  return assembleDocument(prefix, new Map([[prefix, root?.value], ...permanent]), shapes)
 }
 
 /** See `Keys.document`. */
 export async function readDocument<T>(client: KeyReader, path: string): Promise<FoundDocument<T>> {
   const stored = await readStoredDocument(client, path)
-  if (stored.top === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, stored.index)
+  if (stored.root === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, stored.index)
   const document = documentOf(path, stored)
   return { value: valueOfDocument(document) as T, json: jsonOf(document), index: stored.index }
 }
 
 class DocumentRead implements StoredDocument {
   index = 0
-  top: NodeJson | undefined
+  root: NodeJson | undefined
   readonly keys = new Map<string, StoredDocumentKey>()
   readonly shapes = new Map<string, DocumentNode>()
   readonly shapeIndexes = new Map<string, number>()
   /** A later request returned a change that is newer than the listing. */
   isTorn = false
-  lacksKey = false
+  isHiddenKeyMissing = false
   readonly #client: KeyReader
   readonly #prefix: string
   readonly #options: DocumentReadOptions
-  readonly #described = new Set<string>()
+  readonly #pathsInShapes = new Set<string>()
 
   constructor(client: KeyReader, prefix: string, options: DocumentReadOptions) {
     this.#client = client
@@ -116,11 +117,11 @@ class DocumentRead implements StoredDocument {
 
   async read(): Promise<void> {
     const prefix = this.#prefix
-    const { hidden = [], mayHaveShape = (path) => !this.#described.has(path) } = this.#options
+    const { hidden = [], mayHaveShape = (path) => !this.#pathsInShapes.has(path) } = this.#options
     // Add a trailing slash, so that a permission on `/app/*` covers the read as well as one on `/app*`.
     const { node, index } = await this.#fetch(prefix === '/' ? prefix : `${prefix}/`)
     this.index = index
-    this.top = node
+    this.root = node
     for (const child of node?.nodes ?? []) this.#collect(child)
     await this.#readShapes(selfAndAncestors(prefix))
     if (node?.dir !== true) return
@@ -129,11 +130,15 @@ class DocumentRead implements StoredDocument {
     )
     for (const level of Map.groupBy(directories, (key) => key.split('/').length).values())
       await this.#readShapes(level.filter(mayHaveShape))
-    const named = new Set([...this.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]))
-    const paths = [...new Set([...named, ...hidden])].filter((path) => path !== prefix && isWithin(prefix, path))
+    const hiddenPathsInShapes = new Set(
+      [...this.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]),
+    )
+    const paths = [...new Set([...hiddenPathsInShapes, ...hidden])].filter(
+      (path) => path !== prefix && isWithin(prefix, path),
+    )
     for (const [path, found] of await this.#fetchAll(paths.sort())) {
       if (found !== undefined) this.#collect(found)
-      else if (named.has(path)) this.lacksKey = true
+      else if (hiddenPathsInShapes.has(path)) this.isHiddenKeyMissing = true
     }
   }
 
@@ -145,7 +150,7 @@ class DocumentRead implements StoredDocument {
       const shape = decodeShape(node.value)
       if (shape === undefined) continue
       this.shapes.set(parentOf(key), shape)
-      for (const [path] of walk(shape, parentOf(key))) this.#described.add(path)
+      for (const [path] of walk(shape, parentOf(key))) this.#pathsInShapes.add(path)
     }
   }
 

@@ -74,7 +74,7 @@ export class Keys {
    * @throws RangeError if the prefix has a `.` or `..` segment.
    */
   namespace(prefix: string): Keys {
-    return new Keys(this.#http, this.#prefix.below(prefix))
+    return new Keys(this.#http, this.#prefix.subNamespace(prefix))
   }
 
   /** Reads a key, or a directory with its direct children. @throws ApiError 100 if it does not exist; ClientError. */
@@ -82,7 +82,7 @@ export class Keys {
   get<T>(path: string, options: GetOptions & Decoding<T>): Promise<Found<T>>
   async get<T>(path: string, options: GetOptions & Partial<Decoding<T>> = {}): Promise<Found<T>> {
     const { quorum, recursive, sorted, codec } = options
-    const target = keyTarget(this.#prefix.full(path), { quorum, recursive, sorted })
+    const target = keyTarget(this.#prefix.toFullKey(path), { quorum, recursive, sorted })
     const response = await this.#http.request({ ...callOptionsOf(options), method: 'GET', target })
     const event = this.#eventOf(response)
     const { value } = event.node
@@ -136,7 +136,7 @@ export class Keys {
 
   /** Compare and delete. It may be retried like `cas`. @throws ApiError 101, 100, 102; RangeError; ClientError. */
   async cad(path: string, options: Condition & CallOptions): Promise<Found> {
-    const target = keyTarget(this.#prefix.full(path), conditionOf(options, true))
+    const target = keyTarget(this.#prefix.toFullKey(path), conditionOf(options, true))
     const response = await this.#http.request({ ...callOptionsOf(options), method: 'DELETE', target, repeatable: true })
     return toFound<string>(response, this.#eventOf(response), undefined)
   }
@@ -162,7 +162,7 @@ export class Keys {
 
   /** Deletes a key. @throws ApiError 100 if it does not exist, 102 and 108 on directories; ClientError. */
   async delete(path: string, options: DeleteOptions = {}): Promise<Found> {
-    const target = keyTarget(this.#prefix.full(path), { dir: options.dir, recursive: options.recursive })
+    const target = keyTarget(this.#prefix.toFullKey(path), { dir: options.dir, recursive: options.recursive })
     const response = await this.#http.request({ ...callOptionsOf(options), method: 'DELETE', target })
     return toFound<string>(response, this.#eventOf(response), undefined)
   }
@@ -190,27 +190,27 @@ export class Keys {
 
   /** Streams a whole subtree. @throws ApiError 100; ApiError 404 with code 0 for `hidden` on etcd; ClientError. */
   async list(path: string, options: ListOptions = {}): Promise<Listing> {
-    const full = this.#prefix.full(path)
+    const full = this.#prefix.toFullKey(path)
     const target =
       options.hidden === true
         ? `/muster/v1/export?${encodeQuery({ path: full })}`
         : keyTarget(full, { recursive: true })
     const timeoutMs = options.timeoutMs ?? LISTING_TIMEOUT_MS
-    const open = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target, timeoutMs })
+    const response = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target, timeoutMs })
     return {
-      index: open.index,
-      clusterId: open.clusterId,
-      ...(open.isStale && { stale: true }),
-      nodes: streamNodes(open, this.#prefix, this.#http, options.signal),
+      index: response.index,
+      clusterId: response.clusterId,
+      ...(response.isStale && { stale: true }),
+      nodes: streamNodes(response, this.#prefix, this.#http, options.signal),
     }
   }
 
   /** Reads one node without its children, however many it has. Undefined if it does not exist. @throws ApiError; ClientError. */
   async peek(path: string, options: CallOptions = {}): Promise<ListedNode | undefined> {
     try {
-      const target = keyTarget(this.#prefix.full(path), {})
-      const open = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target })
-      for await (const [node] of streamNodes(open, this.#prefix, this.#http, options.signal)) return node
+      const target = keyTarget(this.#prefix.toFullKey(path), {})
+      const response = await this.#http.open({ ...callOptionsOf(options), method: 'GET', target })
+      for await (const [node] of streamNodes(response, this.#prefix, this.#http, options.signal)) return node
     } catch (error) {
       if (!isNotFoundError(error)) throw error
     }
@@ -219,7 +219,7 @@ export class Keys {
 
   /** Returns the current store index and the cluster id, by reading a key that does not exist. */
   async position(options: CallOptions = {}): Promise<Position> {
-    const target = keyTarget(this.#prefix.full('/_muster_position'), {})
+    const target = keyTarget(this.#prefix.toFullKey('/_muster_position'), {})
     const response = await this.#http.request({ ...callOptionsOf(options), method: 'GET', target })
     const { status, index, clusterId } = response
     if (status !== 200 && status !== 404) throw errorOf(response)
@@ -228,8 +228,8 @@ export class Keys {
 
   /** One long poll for at most one event. @throws ApiError with code 401 if the history no longer has the index; ClientError. */
   async poll(path: string, options: PollOptions): Promise<PollResult> {
-    const polled = await pollOnce(this.#http, this.#prefix.full(path), options)
-    return polled.event === undefined ? polled : { ...polled, event: this.#prefix.event(polled.event) }
+    const polled = await pollOnce(this.#http, this.#prefix.toFullKey(path), options)
+    return polled.event === undefined ? polled : { ...polled, event: this.#prefix.relativeEvent(polled.event) }
   }
 
   /**
@@ -267,11 +267,11 @@ export class Keys {
    * @throws ApiError 100 if the path does not exist; ClientError.
    */
   async document<T = DocumentValue>(path: string, options: CallOptions = {}): Promise<FoundDocument<T>> {
-    // Read outside the namespace, since the document's shape key may be in a parent directory.
-    const all = new Keys(this.#http, new Prefix(''))
+    // Read outside the namespace, since the hidden key that records the document's structure may be in a parent directory.
+    const rootKeys = new Keys(this.#http, new Prefix(''))
     return readDocument(
-      { get: (key, getOptions) => all.get(key, { ...options, ...getOptions }) },
-      normalizeKeyPath(this.#prefix.full(path)),
+      { get: (key, getOptions) => rootKeys.get(key, { ...options, ...getOptions }) },
+      normalizeKeyPath(this.#prefix.toFullKey(path)),
     )
   }
 
@@ -312,7 +312,7 @@ export class Keys {
     options: CallOptions & { readonly brief?: boolean },
     repeatable: boolean,
   ): Promise<Found> {
-    const target = keyTarget(this.#prefix.full(path), { noValueOnSuccess: options.brief })
+    const target = keyTarget(this.#prefix.toFullKey(path), { noValueOnSuccess: options.brief })
     const response = await this.#http.request({ ...callOptionsOf(options), method, target, form, repeatable })
     const event = this.#eventOf(response)
     return toFound(response, event, event.node.value)
@@ -320,7 +320,7 @@ export class Keys {
 
   #eventOf(response: Response): EventJson {
     if (response.status !== 200 && response.status !== 201) throw errorOf(response)
-    return this.#prefix.event(parseEvent(response.text, response.reads))
+    return this.#prefix.relativeEvent(parseEvent(response.text, response.isRead))
   }
 }
 
@@ -336,17 +336,17 @@ function callOptionsOf({ signal, timeoutMs, attemptsMax, endpoint }: CallOptions
 function toFound<T>(response: Response, { action, node, prevNode }: EventJson, value: T | undefined): Found<T> {
   const { index, raftIndex, raftTerm, clusterId, status } = response
   const found = { action, node, value, index, raftIndex, raftTerm, clusterId, created: status === 201 }
-  if (response.isStale && response.reads) return { ...found, stale: true }
+  if (response.isStale && response.isRead) return { ...found, stale: true }
   return prevNode === undefined ? found : { ...found, prevNode }
 }
 
 /** Validates a condition. Servers treat index 0 as no condition, and would write unconditionally. */
-function conditionOf({ prevIndex, prevValue }: Condition, isNeeded: boolean): QueryParams {
+function conditionOf({ prevIndex, prevValue }: Condition, isRequired: boolean): QueryParams {
   if (prevIndex !== undefined && !(Number.isSafeInteger(prevIndex) && prevIndex > 0)) {
     throw new RangeError(`prevIndex is ${prevIndex}: expected a whole number from 1 on`)
   }
   if (prevValue === '') throw new RangeError('prevValue is empty: the API cannot compare with that')
-  if (isNeeded && prevIndex === undefined && prevValue === undefined) {
+  if (isRequired && prevIndex === undefined && prevValue === undefined) {
     throw new RangeError('no condition is given: expected prevIndex or prevValue')
   }
   return { prevIndex, prevValue }

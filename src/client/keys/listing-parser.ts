@@ -40,12 +40,12 @@ export class ListingParser {
   readonly #decoder = new TextDecoder('utf-8')
   #text = ''
   #at = 0
-  #parseAtChars = 0
+  #charsBeforeNextParse = 0
   #started = false
   #ended = false
   readonly #scopes: ParserScope[] = []
-  readonly #open: OpenNode[] = []
-  #found: ListedNode[] = []
+  readonly #openNodes: OpenNode[] = []
+  #completedNodes: ListedNode[] = []
 
   /**
    * Returns the nodes whose fields are now complete, a directory before its contents.
@@ -54,7 +54,7 @@ export class ListingParser {
   push(chunk: Uint8Array): readonly ListedNode[] {
     this.#text = this.#text.slice(this.#at) + this.#decoder.decode(chunk, { stream: true })
     this.#at = 0
-    if (this.#text.length >= this.#parseAtChars) this.#parseBuffered()
+    if (this.#text.length >= this.#charsBeforeNextParse) this.#parseBuffered()
     return this.#takeNodes()
   }
 
@@ -70,8 +70,8 @@ export class ListingParser {
   }
 
   #takeNodes(): readonly ListedNode[] {
-    const found = this.#found
-    this.#found = []
+    const found = this.#completedNodes
+    this.#completedNodes = []
     return found
   }
 
@@ -81,7 +81,7 @@ export class ListingParser {
     }
     const left = this.#text.length - this.#at
     if (left > PENDING_CHARS_MAX) throw badResponseError('no listing: one field is too long')
-    this.#parseAtChars = left > LARGE_FIELD_CHARS ? left * 1.25 : 0
+    this.#charsBeforeNextParse = left > LARGE_FIELD_CHARS ? left * 1.25 : 0
   }
 
   /** Returns false if more text is needed. */
@@ -105,18 +105,18 @@ export class ListingParser {
       return this.#leave()
     }
     if (char !== '"') throw badResponseError(`no listing: found ${char} where a name belongs`)
-    return this.#field(scope)
+    return this.#parseField(scope)
   }
 
   /** Parses one `"name":value`. If the value is a node or a list of nodes, only its opening brace or bracket is consumed. */
-  #field(scope: ParserScope): boolean {
-    const name = this.#string(this.#at)
+  #parseField(scope: ParserScope): boolean {
+    const name = this.#parseString(this.#at)
     if (name === undefined) return false
     let at = this.#afterColon(name.next)
     if (at < 0) return false
     const first = this.#text[at]
     if (first === '"') {
-      const value = this.#string(at)
+      const value = this.#parseString(at)
       if (value === undefined) return false
       if (scope === 'node') this.#setStringField(name.value, value.value)
       at = value.next
@@ -155,20 +155,20 @@ export class ListingParser {
   }
 
   #current(): OpenNode {
-    const node = this.#open.at(-1)
+    const node = this.#openNodes.at(-1)
     if (node === undefined) throw badResponseError('no listing: a field outside of a node')
     return node
   }
 
   #enterNode(): boolean {
-    if (this.#open.length >= DEPTH_MAX) throw badResponseError(`no listing: deeper than ${DEPTH_MAX}`)
-    this.#open.push({ path: '/', value: '', dir: false, expires: false, ttlSeconds: 0, emitted: false })
+    if (this.#openNodes.length >= DEPTH_MAX) throw badResponseError(`no listing: deeper than ${DEPTH_MAX}`)
+    this.#openNodes.push({ path: '/', value: '', dir: false, expires: false, ttlSeconds: 0, emitted: false })
     return this.#enter('node')
   }
 
   #closeNode(): void {
     this.#emit()
-    this.#open.pop()
+    this.#openNodes.pop()
   }
 
   #emit(): void {
@@ -176,7 +176,7 @@ export class ListingParser {
     if (node.emitted) return
     node.emitted = true
     const { path, dir, value, expires, ttlSeconds } = node
-    this.#found.push({ path, dir, value: dir ? '' : value, ttlSeconds: expires ? ttlSeconds : undefined })
+    this.#completedNodes.push({ path, dir, value: dir ? '' : value, ttlSeconds: expires ? ttlSeconds : undefined })
   }
 
   #enter(scope: ParserScope): boolean {
@@ -226,7 +226,7 @@ export class ListingParser {
   }
 
   /** Parses the string whose opening quote is at `from`. Undefined if the closing quote has not arrived yet. */
-  #string(from: number): { readonly value: string; readonly next: number } | undefined {
+  #parseString(from: number): { readonly value: string; readonly next: number } | undefined {
     const text = this.#text
     let end = text.indexOf('"', from + 1)
     while (end >= 0 && isEscaped(text, end)) end = text.indexOf('"', end + 1)

@@ -78,5 +78,5 @@ export function toBodyError(error: unknown, endpoint: string, http: Http, signal
 
 function relativeTo(nodes: readonly ListedNode[], prefix: Prefix): readonly ListedNode[] {
   if (prefix.text === '') return nodes
-  return nodes.map((node) => ({ ...node, path: prefix.relative(node.path) }))
+  return nodes.map((node) => ({ ...node, path: prefix.toRelativePath(node.path) }))
 }

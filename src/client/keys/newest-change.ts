@@ -6,7 +6,7 @@
 
 import { isWithin, selfAndAncestors } from '../../document/node.ts'
 import { ApiError } from '../errors.ts'
-import { indexOf } from '../watch/watch.ts'
+import { eventIndexOf } from '../watch/watch.ts'
 import type { Keys } from './keys.ts'
 import type { ChangeJson } from './node.ts'
 
@@ -27,12 +27,12 @@ export async function newestChange(
   search: ChangeSearch = {},
 ): Promise<ChangeJson | undefined> {
   const { except = [], signal } = search
-  const expiring = new Map<string, boolean>([['/', false]])
-  const isInExpiring = async (key: string): Promise<boolean> => {
+  const hasTtlByDirectory = new Map<string, boolean>([['/', false]])
+  const isInDirectoryWithTtl = async (key: string): Promise<boolean> => {
     for (const directory of selfAndAncestors(key).slice(1)) {
       if (!isWithin(path, directory)) break
-      if (!expiring.has(directory)) expiring.set(directory, await hasTtl(client, directory, signal))
-      if (expiring.get(directory) === true) return true
+      if (!hasTtlByDirectory.has(directory)) hasTtlByDirectory.set(directory, await hasTtl(client, directory, signal))
+      if (hasTtlByDirectory.get(directory) === true) return true
     }
     return false
   }
@@ -40,9 +40,10 @@ export async function newestChange(
     const page = await client.history(path, { before, limit, quorum: true, signal })
     for (const event of page.events) {
       const { key = '/', dir } = event.node
-      before = indexOf(event)
-      if (dir === true && event.prevNode?.expiration !== undefined) expiring.set(key, true)
-      if (isConfigChange(event) && !except.some((one) => isWithin(one, key)) && !(await isInExpiring(key))) return event
+      before = eventIndexOf(event)
+      if (dir === true && event.prevNode?.expiration !== undefined) hasTtlByDirectory.set(key, true)
+      if (isConfigChange(event) && !except.some((one) => isWithin(one, key)) && !(await isInDirectoryWithTtl(key)))
+        return event
     }
     more = page.more
   }

@@ -38,41 +38,41 @@ export interface ChangeJson extends EventJson {
 }
 
 /** Strips an event down to the fields of the v2 API. */
-export function plainEvent({ action, node, prevNode }: EventJson): EventJson {
+export function withoutMetadata({ action, node, prevNode }: EventJson): EventJson {
   return prevNode === undefined ? { action, node } : { action, node, prevNode }
 }
 
 /**
  * Parses one event.
- * @param reads Whether the request was read-only.
+ * @param isRead Whether the request was read-only.
  * @throws ClientError `MUSTER_CLIENT_BAD_ANSWER` if the text is not an event.
  */
-export function parseEvent(text: string, reads: boolean): EventJson {
+export function parseEvent(text: string, isRead: boolean): EventJson {
   try {
     const body = JSON.parse(text) as Partial<EventJson> | null
     if (typeof body?.action === 'string') return { ...body, action: body.action, node: body.node ?? {} }
   } catch (error) {
-    throw badResponseError(`not JSON: ${text.slice(0, 100)}`, error, reads)
+    throw badResponseError(`not JSON: ${text.slice(0, 100)}`, error, isRead)
   }
-  throw badResponseError(`not an event of the v2 API: ${text.slice(0, 100)}`, undefined, reads)
+  throw badResponseError(`not an event of the v2 API: ${text.slice(0, 100)}`, undefined, isRead)
 }
 
 /**
  * The error for a malformed response, or one that is not from a v2 server. It is not retriable.
- * @param reads Whether the request was read-only.
+ * @param isRead Whether the request was read-only.
  */
-export function badResponseError(detail: string, cause?: unknown, reads = true): ClientError {
+export function badResponseError(detail: string, cause?: unknown, isRead = true): ClientError {
   return new ClientError('MUSTER_CLIENT_BAD_ANSWER', `the answer is ${detail}`, {
-    definite: reads,
+    definite: isRead,
     retriable: false,
     cause,
   })
 }
 
-export function treeTooLargeError(path: string, bound: string): ClientError {
+export function treeTooLargeError(path: string, limit: string): ClientError {
   return new ClientError(
     'MUSTER_CLIENT_ANSWER_TOO_LARGE',
-    `what is below ${path} is more than ${bound}: use a smaller directory`,
+    `what is below ${path} is more than ${limit}: use a smaller directory`,
     {
       definite: true,
       retriable: false,

@@ -18,9 +18,9 @@ export class Prefix {
   }
 
   /** The namespace for a subdirectory of this one. @throws RangeError if the path has a `.` or `..` segment. */
-  below(path: string): Prefix {
+  subNamespace(path: string): Prefix {
     rejectDotSegments(path)
-    return new Prefix(this.full(path))
+    return new Prefix(this.toFullKey(path))
   }
 
   /**
@@ -28,41 +28,41 @@ export class Prefix {
    * `/../../version` would not be a key.
    * @throws RangeError for dot segments in a namespace, since they could escape it.
    */
-  full(path: string): string {
-    const own = path.startsWith('/') ? path : `/${path}`
-    if (this.text === '') return DOTS.test(own) ? posix.normalize(own) : own
-    rejectDotSegments(own)
-    return own === '/' ? this.text : this.text + own
+  toFullKey(path: string): string {
+    const normalized = path.startsWith('/') ? path : `/${path}`
+    if (this.text === '') return DOTS.test(normalized) ? posix.normalize(normalized) : normalized
+    rejectDotSegments(normalized)
+    return normalized === '/' ? this.text : this.text + normalized
   }
 
   /** Returns the path of a full key inside the namespace. A key outside it becomes `/`. */
-  relative(key: string): string {
+  toRelativePath(key: string): string {
     if (this.text === '') return key
     return key.startsWith(`${this.text}/`) ? key.slice(this.text.length) : '/'
   }
 
   /** Makes the keys of a node and its descendants relative. */
-  node(node: NodeJson): NodeJson {
-    if (this.text === '') return node
-    const { key, nodes } = node
+  relativeNode(relativeNode: NodeJson): NodeJson {
+    if (this.text === '') return relativeNode
+    const { key, nodes } = relativeNode
     return {
-      ...node,
-      ...(key === undefined ? {} : { key: this.relative(key) }),
-      ...(nodes === undefined ? {} : { nodes: nodes.map((each) => this.node(each)) }),
+      ...relativeNode,
+      ...(key === undefined ? {} : { key: this.toRelativePath(key) }),
+      ...(nodes === undefined ? {} : { nodes: nodes.map((each) => this.relativeNode(each)) }),
     }
   }
 
-  event(event: EventJson): EventJson {
-    if (this.text === '') return event
-    const { action, node, prevNode } = event
-    const own = { action, node: this.node(node) }
-    return prevNode === undefined ? own : { ...own, prevNode: this.node(prevNode) }
+  relativeEvent(relativeEvent: EventJson): EventJson {
+    if (this.text === '') return relativeEvent
+    const { action, node, prevNode } = relativeEvent
+    const relative = { action, node: this.relativeNode(node) }
+    return prevNode === undefined ? relative : { ...relative, prevNode: this.relativeNode(prevNode) }
   }
 
-  change(change: ChangeJson): ChangeJson {
-    if (this.text === '') return change
-    const removed = change.removed?.map((node) => ({ ...node, key: this.relative(node.key) }))
-    return { ...change, ...this.event(change), ...(removed === undefined ? {} : { removed }) }
+  relativeChange(relativeChange: ChangeJson): ChangeJson {
+    if (this.text === '') return relativeChange
+    const removed = relativeChange.removed?.map((node) => ({ ...node, key: this.toRelativePath(node.key) }))
+    return { ...relativeChange, ...this.relativeEvent(relativeChange), ...(removed === undefined ? {} : { removed }) }
   }
 }
 

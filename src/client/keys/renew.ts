@@ -28,7 +28,7 @@ export async function renew(
   ttl: number,
   call: RenewCallOptions,
 ): Promise<Renewed> {
-  const body = encodeJson({ keys: paths.map((path) => prefix.full(path)), ttl })
+  const body = encodeJson({ keys: paths.map((path) => prefix.toFullKey(path)), ttl })
   const response = await http.request({
     ...call,
     ...body,
@@ -44,5 +44,5 @@ export async function renew(
   if (index === undefined || checksums?.length !== paths.length || !Array.isArray(failed))
     throw badResponseError(`not what muster sends: ${response.text.slice(0, 100)}`, undefined, false)
   http.onRenewed(response.endpoint, ttl * 1000)
-  return { index, checksums, failed: failed.map((one) => ({ ...one, key: prefix.relative(one.key) })) }
+  return { index, checksums, failed: failed.map((one) => ({ ...one, key: prefix.toRelativePath(one.key) })) }
 }

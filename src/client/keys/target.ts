@@ -3,8 +3,8 @@
  */
 
 /** A fast path for text that needs no escaping, which covers nearly all keys. */
-const PLAIN_PATH = /^[\w/.~-]*$/
-const PLAIN_TEXT = /^[\w.~-]*$/
+const UNESCAPED_PATH = /^[\w/.~-]*$/
+const UNESCAPED_TEXT = /^[\w.~-]*$/
 /** The characters that must be escaped in a form: its delimiters, the space and control characters. */
 const FORM_UNSAFE = /[%&+;\x00-\x20\x7f]/g
 
@@ -14,7 +14,7 @@ export type QueryParams = Readonly<Record<string, string | number | boolean | un
 /** Builds the request target for a key: `/v2/keys`, the encoded key, and the query. */
 export function keyTarget(path: string, query: QueryParams): string {
   const text = encodeQuery(query)
-  const key = PLAIN_PATH.test(path) ? path : path.split('/').map(encodeText).join('/')
+  const key = UNESCAPED_PATH.test(path) ? path : path.split('/').map(encodeText).join('/')
   return `/v2/keys${key}${text === '' ? '' : `?${text}`}`
 }
 
@@ -38,7 +38,7 @@ export function encodeForm(parameters: QueryParams): string {
 }
 
 function encodeFormText(text: string): string {
-  if (PLAIN_TEXT.test(text)) return text
+  if (UNESCAPED_TEXT.test(text)) return text
   if (!text.isWellFormed())
     throw new RangeError(
       'the value has half of a surrogate pair, which UTF-8 cannot hold: encode binary data as base64',
@@ -48,6 +48,6 @@ function encodeFormText(text: string): string {
 
 /** A lone surrogate cannot be encoded in UTF-8. It becomes U+FFFD instead of causing an error. */
 function encodeText(text: string): string {
-  if (PLAIN_TEXT.test(text)) return text
+  if (UNESCAPED_TEXT.test(text)) return text
   return encodeURIComponent(text.toWellFormed())
 }

@@ -10,16 +10,16 @@ export interface ConnectionFile {
   readonly endpoints: readonly string[]
   /** PEM. If omitted, the system's CAs are used. */
   readonly ca?: string | undefined
-  /** If omitted, the client connects as a guest. */
+  /** If omitted, the client connects without a login. */
   readonly token?: string | undefined
 }
 
-export function connectionText({ endpoints, ca, token }: ConnectionFile): string {
+export function formatConnectionFile({ endpoints, ca, token }: ConnectionFile): string {
   return `${JSON.stringify({ endpoints, ca, token }, undefined, 2)}\n`
 }
 
 /** Unknown fields are ignored, so that a later release can add some. @throws RangeError */
-export function readConnection(file: string): ConnectionFile {
+export function readConnectionFile(file: string): ConnectionFile {
   const invalidFileError = (what: string): RangeError => new RangeError(`${file} is not a connection file: ${what}`)
   let fields: Partial<Record<keyof ConnectionFile, unknown>> | null
   try {

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net'
 import { buildConnector } from 'undici'
 import { dnsCache } from '../../platform/dns-cache.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
-import type { ConnectionGuard } from '../failover/own-cluster.ts'
+import type { ConnectionGuard } from '../failover/cluster-guard.ts'
 import { type ClientSettings, CONNECT_MS_MAX } from '../options.ts'
 import type { ClientTls } from './credentials.ts'
 import { certificateAlertOf } from './tls-failures.ts'
@@ -22,7 +22,7 @@ export type Connector = (
 ) => void
 
 /** @param timeout Milliseconds for TCP and TLS together, and again for the cluster check. 0 if the caller has its own timeout. */
-export function connectorOf({ credentials, connect, guard }: ClientSettings, timeout: number): Connector {
+export function connectorOf({ credentials, connect, connectionGuard }: ClientSettings, timeout: number): Connector {
   const options = { timeout, allowH2: false, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: dnsCache.lookup }
   const plain = buildConnector(options)
   let secure: { readonly tls: ClientTls; readonly connector: buildConnector.connector } | undefined
@@ -34,11 +34,11 @@ export function connectorOf({ credentials, connect, guard }: ClientSettings, tim
   }
   const open = async (...[target, ready, onSocket]: Parameters<Connector>): Promise<void> => {
     const origin = `${target.protocol}//${target.host}`
-    const done = withClusterCheck(guard, origin, timeout, ready)
+    const done = withClusterCheck(connectionGuard, origin, timeout, ready)
     const custom = connect(origin)
     // undici needs only the Duplex part of a socket. It does not support a synchronous callback.
     if (custom !== undefined) return queueMicrotask(() => done(null, custom as Socket))
-    await dnsCache.prepare(origin, CONNECT_MS_MAX)
+    await dnsCache.preResolve(origin, CONNECT_MS_MAX)
     const connector = target.protocol === 'https:' ? secureConnector() : plain
     // undici returns the socket, although its types do not declare that.
     const socket: unknown = connector(target, (...outcome) => done(...surfaceCertificateAlert(outcome)))
@@ -59,7 +59,7 @@ export function withClusterCheck(
     if (error !== null || !guard.needsCheck(origin)) return ready(...outcome)
     guard.check(origin, socket, timeoutMs).then(
       () => ready(null, socket),
-      (refusal: Error) => ready(refusal, null),
+      (checkError: Error) => ready(checkError, null),
     )
   }
 }

@@ -8,7 +8,7 @@
 import process from 'node:process'
 import { TOKEN_PATTERN } from '../../api.ts'
 import { readBytes, readTextFile } from '../../platform/text-file.ts'
-import { readConnection } from './connection-file.ts'
+import { readConnectionFile } from './connection-file.ts'
 
 /** A token file is read at most this often, unless the token is refused. */
 const TOKEN_REREAD_MS = 1000
@@ -54,7 +54,7 @@ export class ClientCredentials {
   readonly #options: CredentialOptions
   #tls: ClientTls
   #lastError = ''
-  #readMs = performance.now()
+  #lastReadMs = performance.now()
 
   /** @throws RangeError when a file cannot be used. */
   constructor(options: CredentialOptions) {
@@ -64,7 +64,7 @@ export class ClientCredentials {
   }
 
   /** The header that makes a member explain why it denies a request. It is sent if the client has a login or a certificate. */
-  get explain(): Readonly<Record<string, string>> {
+  get explainDenialHeaders(): Readonly<Record<string, string>> {
     return this.authorization === undefined && this.#tls.cert === undefined ? NO_HEADERS : EXPLAIN_HEADERS
   }
 
@@ -76,11 +76,11 @@ export class ClientCredentials {
 
   /** Call this before each request. */
   rereadTokenIfDue(): void {
-    if (isTokenFile(this.#options.auth) && performance.now() - this.#readMs >= TOKEN_REREAD_MS) this.rereadLogin()
+    if (isTokenFile(this.#options.auth) && performance.now() - this.#lastReadMs >= TOKEN_REREAD_MS) this.rereadLogin()
   }
 
   rereadLogin(): void {
-    this.#readMs = performance.now()
+    this.#lastReadMs = performance.now()
     this.#tryReload(() => {
       this.authorization = authorizationOf(this.#options.auth)
     })
@@ -119,7 +119,7 @@ function authorizationOf(auth: ClientLogin | undefined): string | undefined {
   if ('token' in auth) return `Bearer ${checkedToken(auth.token, 'the token')}`
   if ('tokenFile' in auth) return `Bearer ${readToken(auth.tokenFile)}`
   if ('connectionFile' in auth) {
-    const { token } = readConnection(auth.connectionFile)
+    const { token } = readConnectionFile(auth.connectionFile)
     return token && `Bearer ${token}`
   }
   // In basic authentication the name ends at the first colon, so such a name would log in as another user.
@@ -145,7 +145,7 @@ function checkedToken(text: string, what: string): string {
 
 /** Replaces the file names in TLS settings with the contents of the files. */
 export function loadTlsFiles({ caFile, certFile, keyFile, connectionFile, ...texts }: ClientTls): ClientTls {
-  const ca = caFile === undefined ? connectionFile && readConnection(connectionFile).ca : readPem(caFile)
+  const ca = caFile === undefined ? connectionFile && readConnectionFile(connectionFile).ca : readPem(caFile)
   return {
     ...texts,
     ...(ca === undefined ? {} : { ca }),

@@ -14,9 +14,9 @@ export interface ErrorResponse {
   /** `X-Etcd-Index`, used if the body has no index. */
   readonly index: number
   /** Whether the request was read-only. */
-  readonly reads: boolean
+  readonly isRead: boolean
   /** The error of an earlier attempt of this call that may have been applied. */
-  readonly earlier: ClientError | undefined
+  readonly earlierError: ClientError | undefined
   readonly login?: LoginVerdict
   readonly denial?: string | undefined
   readonly isStale?: boolean
@@ -31,11 +31,14 @@ export function errorOf(response: ErrorResponse): ApiError {
   return error
 }
 
-function parseError({ status, text, index, reads, earlier }: ErrorResponse): ApiError {
+function parseError({ status, text, index, isRead, earlierError }: ErrorResponse): ApiError {
   // A watch begins with a HEAD request, whose response has no body to parse.
   if (status === 401 && text === '') {
     const message = 'The request requires user authentication'
-    return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, { earlier, reads })
+    return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, {
+      earlierError,
+      isRead,
+    })
   }
   try {
     const body = JSON.parse(text) as Partial<Record<'errorCode' | 'message' | 'cause' | 'index' | 'code', unknown>>
@@ -44,29 +47,33 @@ function parseError({ status, text, index, reads, earlier }: ErrorResponse): Api
     const message = String(body.message ?? '')
     // During a rolling upgrade a member of 1.3.0 may respond, which has the code only at the end of the message.
     const condition = typeof body.code === 'string' ? body.code : /\((MUSTER_\w+)\)$/.exec(message)?.[1]
-    return new ApiError(status, code, message, String(body.cause ?? ''), errorIndex, { earlier, reads, condition })
+    return new ApiError(status, code, message, String(body.cause ?? ''), errorIndex, {
+      earlierError,
+      isRead,
+      condition,
+    })
   } catch {
-    return new ApiError(status, 0, text.trim().slice(0, 200), '', index, { earlier, reads })
+    return new ApiError(status, 0, text.trim().slice(0, 200), '', index, { earlierError, isRead })
   }
 }
 
 /**
  * Converts an error that was thrown during a request.
  * @param definite The request was certainly not applied, because it is a read or was never sent.
- * @param earlier The error of an earlier attempt of this call that may have been applied.
+ * @param earlierError The error of an earlier attempt of this call that may have been applied.
  */
 export function asClientError(
   thrown: unknown,
   endpoint: string,
   definite: boolean,
-  earlier?: ClientError,
+  earlierError?: ClientError,
 ): ClientError {
   if (thrown instanceof ClientError) return thrown
-  const traits = { definite: definite && earlier === undefined, retriable: true, cause: earlier ?? thrown }
+  const traits = { definite: definite && earlierError === undefined, retriable: true, cause: earlierError ?? thrown }
   if (thrown instanceof OtherClusterError)
     return new ClientError('MUSTER_CLIENT_OTHER_CLUSTER', `another cluster answers at ${endpoint}`, traits)
-  if (thrown instanceof IdentityRefused && thrown.status >= 500)
-    return errorOf({ status: thrown.status, text: thrown.text, index: 0, reads: traits.definite, earlier })
+  if (thrown instanceof IdentityRefusedError && thrown.status >= 500)
+    return errorOf({ status: thrown.status, text: thrown.text, index: 0, isRead: traits.definite, earlierError })
   const { code, message } = describe(thrown)
   if (code === 'UND_ERR_HEADERS_TIMEOUT' || code === 'UND_ERR_BODY_TIMEOUT') {
     return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, traits)
@@ -99,7 +106,7 @@ export class OtherClusterError extends Error {
 }
 
 /** A server refused to report its cluster identity, so the request was not sent to it. */
-export class IdentityRefused extends Error {
+export class IdentityRefusedError extends Error {
   readonly status: number
   readonly text: string
 
@@ -118,7 +125,7 @@ export function staleError(endpoint: string): ClientError {
 }
 
 /** Whether the failure is the server's, so that another server or a later retry may succeed. */
-export function isServersFault(error: ClientError): boolean {
+export function isServerFailure(error: ClientError): boolean {
   return error.retriable && !(error instanceof ApiError && error.status < 500)
 }
 

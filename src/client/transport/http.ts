@@ -1,7 +1,8 @@
 /**
  * The request layer of the client: failover, retries and their budget, timeouts, concurrency limits and hooks.
  *
- * A request is sent again only if it certainly was not applied, is a read, or is marked `repeatable`.
+ * A request is sent again only if it certainly was not applied, is a read, or is marked `repeatable`. A lean client (option `lean`) is an
+ * agent that mostly renews TTLs and keeps few connections.
  */
 
 import { addAbortListener } from 'node:events'
@@ -9,11 +10,11 @@ import { isRejectedChange } from '../../api.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { ApiError, type ClientError, isStoreFull } from '../errors.ts'
+import { ClusterGuard } from '../failover/cluster-guard.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { MEMBERS_PATH } from '../failover/fetch-identity.ts'
-import { FreshSearch } from '../failover/fresh-member.ts'
+import { FreshMemberSearch } from '../failover/fresh-member.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
-import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
 import {
   type ClientOptions,
@@ -28,11 +29,11 @@ import {
   busyError,
   closedError,
   errorOf,
-  isServersFault,
+  isServerFailure,
   OtherClusterError,
   staleError,
 } from './failures.ts'
-import { certificateAlertOf as tlsRefusalOf } from './tls-failures.ts'
+import { certificateAlertOf } from './tls-failures.ts'
 import { type Request, type Response, readAll, type StreamingResponse, type Transport } from './transport.ts'
 
 /** A server that takes this long to accept a connection is considered overloaded. */
@@ -47,8 +48,8 @@ export class Http {
   readonly settings: ClientSettings
   /** Checks the servers at which watches wait. */
   readonly leaderCheck: LeaderCheck
-  readonly streams: StreamSupport
-  readonly cluster: OwnCluster = new OwnCluster({
+  readonly streamSupport: StreamSupport
+  readonly clusterGuard: ClusterGuard = new ClusterGuard({
     urls: () => this.endpoints.urls,
     isGiven: (url) => this.endpoints.isGiven(url),
     probe: (url, target) => this.probe(url, target, true),
@@ -59,21 +60,21 @@ export class Http {
   /** Fetches the members now. Set by `EndpointSync`. */
   learnMembers = async (): Promise<void> => {}
   /** Whether this is a lean client that has renewed keys successfully. */
-  hasRenewed = false
+  isRenewingLeanClient = false
   readonly #transport: Transport
   /** There is no budget if the caller has set `retry.attemptsMax`. */
   readonly #budget: RetryBudget | undefined
   readonly #shutdown = new AbortController()
-  readonly #freshSearch = new FreshSearch(this)
-  #requests = 0
-  #polls = 0
+  readonly #freshMemberSearch = new FreshMemberSearch(this)
+  #activeRequests = 0
+  #activeWatches = 0
 
   /** @throws RangeError for invalid options. */
   constructor(options: ClientOptions, makeTransport: (settings: ClientSettings) => Transport) {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random', options.tls)
-    this.settings = resolveClientSettings(options, this.cluster)
+    this.settings = resolveClientSettings(options, this.clusterGuard)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
-    this.streams = new StreamSupport(options.streams ?? true)
+    this.streamSupport = new StreamSupport(options.streams ?? true)
     if (options.retry?.attemptsMax === undefined) this.#budget = new RetryBudget(this.settings.lean)
     this.#transport = makeTransport(this.settings)
   }
@@ -88,10 +89,10 @@ export class Http {
    * @throws ApiError on 5xx, unless `anyStatus` is set; ClientError; RangeError for an invalid timeout; the signal's reason.
    */
   request(request: Request): Promise<Response> {
-    return this.#run(request, async (endpoint, attempt, earlier) => {
-      const open = await this.#sendToFresh(endpoint, request, attempt)
+    return this.#run(request, async (endpoint, attempt, earlierError) => {
+      const open = await this.#sendAvoidingStale(endpoint, request, attempt)
       const text = await readAll(open, request)
-      const response = { ...open, text, reads: isRead(request), earlier }
+      const response = { ...open, text, isRead: isRead(request), earlierError }
       if (response.status >= 500 && request.anyStatus !== true) throw errorOf(response)
       return response
     })
@@ -103,9 +104,9 @@ export class Http {
    */
   open(request: Request): Promise<StreamingResponse> {
     return this.#run(request, async (endpoint, attempt) => {
-      const response = await this.#sendToFresh(endpoint, request, attempt)
+      const response = await this.#sendAvoidingStale(endpoint, request, attempt)
       if (response.status === 200) return response
-      throw errorOf({ ...response, text: await readAll(response, request), reads: true, earlier: undefined })
+      throw errorOf({ ...response, text: await readAll(response, request), isRead: true, earlierError: undefined })
     })
   }
 
@@ -117,16 +118,16 @@ export class Http {
   ): Promise<{ readonly text: string; readonly identity: ClusterIdentity } | undefined> {
     // Urgent, because it may be the only way to find other members while requests to this one hang.
     const request = { method: 'GET', target, isAnonymous, isUrgent: true } as const
-    const isOnlyWay = this.settings.lean && this.endpoints.count === 1 && endpoint === this.endpoints.current
+    const isOnlyKnownServer = this.settings.lean && this.endpoints.count === 1 && endpoint === this.endpoints.current
     try {
-      const open = await this.#transport.send(
+      const response = await this.#transport.send(
         endpoint,
         request,
-        isOnlyWay ? this.settings.timeoutMs : CONNECT_MS_MAX,
+        isOnlyKnownServer ? this.settings.timeoutMs : CONNECT_MS_MAX,
         this.endpoints,
       )
-      const text = await readAll(open, request)
-      return open.status === 200 ? { text, identity: open.identity } : undefined
+      const text = await readAll(response, request)
+      return response.status === 200 ? { text, identity: response.identity } : undefined
     } catch {
       return undefined
     }
@@ -178,36 +179,38 @@ export class Http {
   }
 
   /** Counts a poll or stream against `watchesMax`. Returns a function to call when it ends. @throws ClientError `MUSTER_CLIENT_BUSY`. */
-  beginPoll(): () => void {
-    if (this.#polls >= this.settings.watchesMax) throw busyError('watches', 'watchesMax')
-    this.#polls += 1
+  acquireWatchSlot(): () => void {
+    if (this.#activeWatches >= this.settings.watchesMax) throw busyError('watches', 'watchesMax')
+    this.#activeWatches += 1
     return () => {
-      this.#polls -= 1
+      this.#activeWatches -= 1
     }
   }
 
-  /** See `LeaderCheckPort`. etcd before 2.0 lacks this endpoint, and counts as having a leader. */
+  /** See `LeaderCheckClient`. etcd before 2.0 lacks this endpoint, and counts as having a leader. */
   async hasLeader(endpoint: string): Promise<boolean> {
     const { status } = await this.request({
       ...{ method: 'GET', target: '/v2/members/leader', endpoint },
       ...{ anyStatus: true, attemptsMax: 1, signal: this.closed, isUrgent: true },
-      timeoutMs: this.streams.works ? undefined : Math.min(LEADER_CHECK_TIMEOUT_MS, this.settings.timeoutMs),
+      timeoutMs: this.streamSupport.isAvailable
+        ? undefined
+        : Math.min(LEADER_CHECK_TIMEOUT_MS, this.settings.timeoutMs),
     })
     return status !== 503
   }
 
   /** Whether this is a lean client whose open stream reports membership changes, so that it need not poll for them. */
   get getsMemberEvents(): boolean {
-    return this.hasRenewed && this.streams.works && this.#polls > 0
+    return this.isRenewingLeanClient && this.streamSupport.isAvailable && this.#activeWatches > 0
   }
 
   /** Called after a renewal. That proves that the server has a leader, and the next renewal will check it again. */
   onRenewed(endpoint: string, ttlMs: number): void {
     if (!this.settings.lean || this.#shutdown.signal.aborted) return
-    this.hasRenewed = true
+    this.isRenewingLeanClient = true
     this.#transport.closeSpareConnections?.(this.endpoints.current)
-    // Only with streams, because they report staleness themselves.
-    if (this.streams.works) this.leaderCheck.postpone(endpoint, ttlMs / 2)
+    // Postpone the leader check only if watches use streams, because streams report staleness themselves.
+    if (this.streamSupport.isAvailable) this.leaderCheck.postpone(endpoint, ttlMs / 2)
   }
 
   /**
@@ -215,19 +218,19 @@ export class Http {
    * waits instead of failing over, since its renewals may already have a connection there.
    * @returns whether it waited.
    */
-  async #delayWatchIfBusy(beganMs: number, signal?: AbortSignal): Promise<boolean> {
-    if (!this.hasRenewed || performance.now() - beganMs < SLOW_CONNECT_MS) return false
+  async #delayWatchIfOverloaded(beganMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (!this.isRenewingLeanClient || performance.now() - beganMs < SLOW_CONNECT_MS) return false
     await pause(Math.random() * WATCH_DELAY_MS_MAX, signal, this.closed)
     return true
   }
 
   /** Records the failure of a server, and switches to another if there is one. */
   failOver(endpoint: string, error: ClientError): void {
-    this.streams.allowRetry()
+    this.streamSupport.allowRetry()
     const before = this.endpoints.current
     this.endpoints.markFailed(endpoint)
     // Lean clients skip this sync. Otherwise all clients of a failed member would query the next one in the same second.
-    if (!this.hasRenewed || this.endpoints.haveAllFailed) this.scheduleMemberSync()
+    if (!this.isRenewingLeanClient || this.endpoints.haveAllFailed) this.scheduleMemberSync()
     const { current } = this.endpoints
     if (before === current) return
     this.settings.logger?.debug({ from: before, to: current, err: error }, 'asking another server')
@@ -238,13 +241,13 @@ export class Http {
   async close(): Promise<void> {
     this.#shutdown.abort()
     this.leaderCheck.close()
-    this.cluster.close()
+    this.clusterGuard.close()
     await this.#transport.close()
   }
 
   async #run<T>(
     request: Request,
-    attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
+    attempt: (endpoint: string, number: number, earlierError: ClientError | undefined) => Promise<T>,
   ): Promise<T> {
     if (request.timeoutMs !== undefined) requireTimerMs('timeoutMs', request.timeoutMs)
     request.signal?.throwIfAborted()
@@ -252,7 +255,7 @@ export class Http {
     // First learn the cluster identity from a given endpoint, so that the named server can be checked against it.
     if (
       request.endpoint !== undefined &&
-      this.cluster.identity === undefined &&
+      this.clusterGuard.identity === undefined &&
       !this.endpoints.isGiven(request.endpoint)
     )
       await this.request({
@@ -262,58 +265,59 @@ export class Http {
         timeoutMs: request.timeoutMs,
         attemptsMax: 2,
       })
-    // Polls have their own limit, so they do not count here.
-    if (this.#requests >= this.settings.requestsMax + this.#polls) throw busyError('requests', 'requestsMax')
-    this.#requests += 1
+    // Watches have their own limit, so they do not count here.
+    if (this.#activeRequests >= this.settings.requestsMax + this.#activeWatches)
+      throw busyError('requests', 'requestsMax')
+    this.#activeRequests += 1
     try {
-      return await this.#attempts(request, attempt)
+      return await this.#runAttempts(request, attempt)
     } finally {
-      this.#requests -= 1
+      this.#activeRequests -= 1
     }
   }
 
-  async #attempts<T>(
+  async #runAttempts<T>(
     request: Request,
-    attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
+    attempt: (endpoint: string, number: number, earlierError: ClientError | undefined) => Promise<T>,
   ): Promise<T> {
-    const reads = isRead(request)
+    const isReadOnly = isRead(request)
     const { retry, timeoutMs } = this.settings
     const attemptsMax = request.attemptsMax ?? retry.attemptsMax
     const beganMs = performance.now()
     const tried: string[] = []
-    let earlier: ClientError | undefined
+    let earlierError: ClientError | undefined
     let rejection: ApiError | undefined
     let retries = 0
     for (let number = 1; ; number += 1) {
       const endpoint = request.endpoint ?? this.endpoints.pick(tried)
       try {
-        const response = await attempt(endpoint, number, earlier)
+        const response = await attempt(endpoint, number, earlierError)
         this.endpoints.markHealthy(endpoint, request.endpoint !== undefined)
         this.#budget?.recordResponse()
         return response
       } catch (thrown) {
         request.signal?.throwIfAborted()
-        if (this.#shutdown.signal.aborted) throw closedError(reads)
+        if (this.#shutdown.signal.aborted) throw closedError(isReadOnly)
         const isNeverSent =
           thrown instanceof OtherClusterError ||
-          tlsRefusalOf(thrown) !== undefined ||
+          certificateAlertOf(thrown) !== undefined ||
           this.#transport.isNeverSent(thrown)
-        const error = asClientError(thrown, endpoint, reads || isNeverSent, earlier)
-        if (!isServersFault(error)) {
+        const error = asClientError(thrown, endpoint, isReadOnly || isNeverSent, earlierError)
+        if (!isServerFailure(error)) {
           if (error instanceof ApiError) this.endpoints.markHealthy(endpoint, request.endpoint !== undefined)
           throw error
         }
-        if (request.waits === true && (await this.#delayWatchIfBusy(beganMs, request.signal))) throw error
+        if (request.isWatch === true && (await this.#delayWatchIfOverloaded(beganMs, request.signal))) throw error
         this.failOver(endpoint, error)
-        const mayRepeat = error.definite || reads || request.repeatable === true || isNeverSent
+        const mayRepeat = error.definite || isReadOnly || request.repeatable === true || isNeverSent
         if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
-        if (!error.definite) earlier ??= error
+        if (!error.definite) earlierError ??= error
         if (error instanceof ApiError && isRejectedChange(error.condition)) rejection = error
         tried.push(endpoint)
         const isAllTried = request.endpoint !== undefined || tried.length >= this.endpoints.count
         if (!isAllTried) continue
         // If the last server was unreachable, report an earlier server's rejection instead, which is more useful to the caller.
-        const outcome = isNeverSent && earlier === undefined ? (rejection ?? error) : error
+        const outcome = isNeverSent && earlierError === undefined ? (rejection ?? error) : error
         if (number >= attemptsMax) throw outcome
         // All servers have been tried, so now limit the total time too. Otherwise a call could take many times its timeout.
         if (performance.now() - beganMs > (request.timeoutMs ?? timeoutMs)) throw outcome
@@ -322,7 +326,7 @@ export class Http {
         retries += 1
         await this.backOff(request, retries, error)
         request.signal?.throwIfAborted()
-        if (this.#shutdown.signal.aborted) throw closedError(earlier === undefined)
+        if (this.#shutdown.signal.aborted) throw closedError(earlierError === undefined)
       }
     }
   }
@@ -331,13 +335,13 @@ export class Http {
    * Sends a request. If a read gets a stale response and a fresh member exists, it throws `staleError` to cause a retry there. Watches
    * handle staleness themselves.
    */
-  async #sendToFresh(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
+  async #sendAvoidingStale(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
     const response = await this.#send(endpoint, request, attempt)
-    if (!response.isStale || !isRead(request) || request.waits === true || request.endpoint !== undefined)
+    if (!response.isStale || !isRead(request) || request.isWatch === true || request.endpoint !== undefined)
       return response
     if ((request.attemptsMax ?? this.settings.retry.attemptsMax) === 1) return response
     response.body.on('error', () => {})
-    if (!(await unlessAborted(this.#freshSearch.switchFrom(endpoint), request.signal))) return response
+    if (!(await unlessAborted(this.#freshMemberSearch.switchFrom(endpoint), request.signal))) return response
     response.body.destroy()
     throw staleError(endpoint)
   }
@@ -346,7 +350,7 @@ export class Http {
     const { credentials } = this.settings
     credentials.rereadTokenIfDue()
     const { authorization } = credentials
-    const response = await this.#sendToOwn(endpoint, request, attempt)
+    const response = await this.#sendToOwnCluster(endpoint, request, attempt)
     // Fail over only when it turns stale. If all members are stale, reads would otherwise alternate between their old states.
     if (response.index > 0 && this.endpoints.updateStale(endpoint, response.isStale))
       this.failOver(endpoint, staleError(endpoint))
@@ -359,16 +363,21 @@ export class Http {
   }
 
   /** @throws OtherClusterError if the server is in another cluster, unless the call is pinned to a given endpoint. */
-  async #sendToOwn(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
-    const { cluster } = this
+  async #sendToOwnCluster(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
+    const { clusterGuard } = this
     const isPinned = request.endpoint !== undefined && this.endpoints.isGiven(endpoint)
-    if (!isPinned && cluster.isForeign(endpoint) && !(await unlessAborted(cluster.admits(endpoint), request.signal)))
+    if (
+      !isPinned &&
+      clusterGuard.isForeign(endpoint) &&
+      !(await unlessAborted(clusterGuard.verifyServer(endpoint), request.signal))
+    )
       throw new OtherClusterError()
     const response = await this.#sendOnce(endpoint, request, attempt)
-    if (request.target === MEMBERS_PATH && response.status < 500) cluster.noteMemberList(response.identity)
-    if (cluster.matches(endpoint, response.identity) || isPinned) return response
+    if (request.target === MEMBERS_PATH && response.status < 500)
+      clusterGuard.recordMemberListIdentity(response.identity)
+    if (clusterGuard.matches(endpoint, response.identity) || isPinned) return response
     response.body.on('error', () => {})
-    if (await unlessAborted(cluster.accepts(endpoint, response.identity), request.signal)) {
+    if (await unlessAborted(clusterGuard.acceptsResponse(endpoint, response.identity), request.signal)) {
       this.scheduleMemberSync()
       return response
     }

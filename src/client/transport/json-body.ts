@@ -7,14 +7,14 @@ import type { Response } from './transport.ts'
 export type JsonBody = Readonly<Record<string, unknown>>
 
 /** @throws ClientError `MUSTER_CLIENT_BAD_ANSWER` if the body is not a JSON object. */
-export function parseJson({ text, endpoint, reads }: Response): JsonBody {
+export function parseJson({ text, endpoint, isRead }: Response): JsonBody {
   try {
     const body = JSON.parse(text) as JsonBody | null
     if (typeof body === 'object' && body !== null) return body
   } catch (error) {
-    throw badResponseError(`not JSON (${endpoint}): ${text.slice(0, 100)}`, error, reads)
+    throw badResponseError(`not JSON (${endpoint}): ${text.slice(0, 100)}`, error, isRead)
   }
-  throw badResponseError(`no object (${endpoint}): ${text.slice(0, 100)}`, undefined, reads)
+  throw badResponseError(`no object (${endpoint}): ${text.slice(0, 100)}`, undefined, isRead)
 }
 
 /** Returns the `Request` fields for a JSON body. */

@@ -1,5 +1,6 @@
 /**
- * One connection of a lean client: its socket, handshake timeouts and state. `lean-pool.ts` assigns requests to it.
+ * One connection of a lean client (option `lean`: an agent that mostly renews TTLs and keeps few connections): its socket, handshake
+ * timeouts and state. `lean-pool.ts` assigns requests to it.
  *
  * undici gets the socket only once it is connected. By itself undici connects for a single request, and closes the connection if that
  * request has timed out meanwhile.
@@ -35,7 +36,7 @@ export class LeanConnection {
   }
 
   /** Whether undici has a request that it has not written yet. It delays each by one iteration of the event loop. */
-  get hasUnsent(): boolean {
+  get hasUnsentRequest(): boolean {
     return (this.#client?.stats.pending ?? 0) > 0
   }
 

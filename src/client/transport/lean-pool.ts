@@ -1,5 +1,6 @@
 /**
- * The connection pool of a lean client for short requests to one server. It queues requests to keep handshakes to a minimum.
+ * The connection pool of a lean client for short requests to one server. A lean client (option `lean`) is an agent that mostly renews TTLs.
+ * The pool queues requests to keep handshakes to a minimum.
  *
  * A handshake costs a server as much as dozens of renewals. If slow responses caused new connections, an overloaded server would never
  * catch up.
@@ -12,31 +13,34 @@ import { ClosedEarlyError, LeanConnection } from './lean-connection.ts'
 import type { Request } from './transport.ts'
 
 /**
- * A connection with an outstanding response is kept for this many request timeouts. Three are half of an agent's TTL, so a connection that
- * a firewall has dropped is replaced in time.
+ * A connection whose response is overdue stays open for this many request timeouts. Three timeouts are half of an agent's TTL, so a
+ * connection that a firewall has dropped is replaced before the agent's keys expire.
  */
-const LATE_TIMEOUTS_MAX = 3
-/** The upper limit for that wait. Until then TCP retransmits within about 6 s, so the end of a partition is noticed. */
-const LATE_MS_MAX = 15_000
+const OVERDUE_TIMEOUTS_MAX = 3
 /**
- * While requests are queued, one more connection opens after this many responses. With many more, a distant agent could not deregister its
- * instances in time.
+ * The upper limit for that wait. Within this time, TCP retransmits at least about every 6 s, so the connection recovers soon after a
+ * partition ends.
+ */
+const OVERDUE_MS_MAX = 15_000
+/**
+ * While requests are queued, one more connection opens after this many responses. With a much higher number, an agent on a slow link could
+ * not deregister its instances in time.
  */
 const RESPONSES_PER_CONNECTION = 12
 /** Queued requests wait at most this long for another response's body, whose reader may itself be waiting for one of them. */
-const BODY_MS_MAX = 250
+const BODY_WAIT_MS_MAX = 250
 
 interface PooledRequest extends PromiseWithResolvers<Dispatcher.ResponseData> {
   readonly options: Dispatcher.RequestOptions
   readonly signal: AbortSignal | undefined
   readonly timeout: NodeJS.Timeout
-  readonly lateMsMax: number
+  readonly overdueMsMax: number
   sent?: { readonly connection: LeanConnection; readonly atMs: number } | undefined
   /** Set once the caller has timed out or aborted. It closes the connection unless the response arrives first. */
   closeTimer?: NodeJS.Timeout
 }
 
-export interface LeanPoolParts {
+export interface LeanPoolOptions {
   readonly connector: Connector
   readonly connectionsMax: number
   /** Collects the errors of requests that were never sent. */
@@ -47,17 +51,17 @@ export class LeanPool {
   /** The `performance.now()` time of the last timeout. */
   timedOutAtMs = Number.NEGATIVE_INFINITY
   readonly #origin: string
-  readonly #parts: LeanPoolParts
+  readonly #options: LeanPoolOptions
   /** Bounded by the client's `requestsMax`. */
   readonly #queue: PooledRequest[] = []
   #connections: LeanConnection[] = []
   /** Responses since the queue was last empty or a connection was last opened. */
-  #credit = 0
+  #responsesSinceConnect = 0
   #respondedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(origin: string, parts: LeanPoolParts) {
+  constructor(origin: string, options: LeanPoolOptions) {
     this.#origin = origin
-    this.#parts = parts
+    this.#options = options
   }
 
   /** @param timeoutMs Time in the queue counts only while the server is not responding to any request. */
@@ -74,8 +78,8 @@ export class LeanPool {
         this.#abandon(call, new errors.HeadersTimeoutError())
       }
     }, timeoutMs)
-    const lateMsMax = Math.min(LATE_MS_MAX, LATE_TIMEOUTS_MAX * timeoutMs)
-    const call: PooledRequest = { ...Promise.withResolvers(), options, signal, timeout, lateMsMax }
+    const overdueMsMax = Math.min(OVERDUE_MS_MAX, OVERDUE_TIMEOUTS_MAX * timeoutMs)
+    const call: PooledRequest = { ...Promise.withResolvers(), options, signal, timeout, overdueMsMax }
     using _listener = signal && addAbortListener(signal, () => this.#abandon(call, signal.reason))
     if (isUrgent === true) this.#queue.unshift(call)
     else this.#queue.push(call)
@@ -83,10 +87,10 @@ export class LeanPool {
     return await call.promise
   }
 
-  /** Closes all but `kept` connections. A busy pool is left alone, since the rest of its burst would have to reopen them slowly. */
-  closeSpare(kept: number): void {
+  /** Closes all but `keepCount` connections. A busy pool is left alone, since the rest of its burst would have to reopen them slowly. */
+  closeSpare(keepCount: number): void {
     if (this.#connections.some(({ state }) => state !== 'idle')) return
-    for (const connection of this.#connections.slice(kept)) connection.close()
+    for (const connection of this.#connections.slice(keepCount)) connection.close()
   }
 
   destroy(): void {
@@ -101,18 +105,21 @@ export class LeanPool {
       if (call !== undefined) void this.#send(call, connection)
     }
     const [next] = this.#queue
-    if (next === undefined) this.#credit = 0
-    else if (this.#mayConnect()) this.#connect(next.lateMsMax)
+    if (next === undefined) this.#responsesSinceConnect = 0
+    else if (this.#mayConnect()) this.#connect(next.overdueMsMax)
   }
 
   #mayConnect(): boolean {
-    if (this.#connections.length >= this.#parts.connectionsMax) return false
+    if (this.#connections.length >= this.#options.connectionsMax) return false
     if (this.#connections.every(({ state }) => state === 'streaming')) return true
-    return this.#credit >= RESPONSES_PER_CONNECTION && !this.#connections.some(({ state }) => state === 'connecting')
+    return (
+      this.#responsesSinceConnect >= RESPONSES_PER_CONNECTION &&
+      !this.#connections.some(({ state }) => state === 'connecting')
+    )
   }
 
   #connect(handshakeMsMax: number): void {
-    this.#credit = 0
+    this.#responsesSinceConnect = 0
     const connection = new LeanConnection(this.#origin, (failure) => {
       if (failure !== undefined && !this.#connections.some(({ state }) => state === 'busy')) {
         if (connection.state === 'connecting') this.timedOutAtMs = performance.now()
@@ -121,7 +128,7 @@ export class LeanPool {
       this.#dispatch()
     })
     this.#connections.push(connection)
-    connection.open(this.#parts.connector, handshakeMsMax)
+    connection.open(this.#options.connector, handshakeMsMax)
   }
 
   async #send(call: PooledRequest, connection: LeanConnection): Promise<void> {
@@ -152,7 +159,7 @@ export class LeanPool {
       return connection.drained()
     }
     if (response.statusCode < 500) {
-      this.#credit += 1
+      this.#responsesSinceConnect += 1
       this.#respondedAtMs = performance.now()
     }
     call.resolve(response)
@@ -161,7 +168,7 @@ export class LeanPool {
     using _streamingTimer = setTimeout(() => {
       if (connection.state === 'busy') connection.state = 'streaming'
       this.#dispatch()
-    }, BODY_MS_MAX)
+    }, BODY_WAIT_MS_MAX)
     await connection.drained()
   }
 
@@ -173,12 +180,12 @@ export class LeanPool {
     }
     const { connection, atMs } = call.sent
     call.reject(reason)
-    call.closeTimer ??= setTimeout(connection.close, Math.max(0, atMs + call.lateMsMax - performance.now())).unref()
-    if (connection.hasUnsent) connection.close()
+    call.closeTimer ??= setTimeout(connection.close, Math.max(0, atMs + call.overdueMsMax - performance.now())).unref()
+    if (connection.hasUnsentRequest) connection.close()
   }
 
   #rejectUnsent(calls: readonly PooledRequest[], reason: unknown): void {
-    if (reason instanceof Error) this.#parts.neverSent.add(reason)
+    if (reason instanceof Error) this.#options.neverSent.add(reason)
     for (const call of calls) call.reject(reason)
   }
 }

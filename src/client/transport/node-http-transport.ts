@@ -53,13 +53,12 @@ export class NodeHttpTransport implements Transport {
     for (const agent of this.#agents.values()) (await agent).destroy()
   }
 
-  /** @param trusted Whether credentials may be sent to this server. */
   async #request(
     origin: string,
     path: string,
     outgoing: Request,
     timeoutMs: number,
-    trusted: boolean,
+    maySendCredentials: boolean,
   ): Promise<RawResponse> {
     const { authorization } = this.#settings.credentials
     const { method, form, signal, contentType = 'application/x-www-form-urlencoded' } = outgoing
@@ -75,8 +74,10 @@ export class NodeHttpTransport implements Transport {
         agent,
         lookup: dnsCache.lookup,
         headers: {
-          ...(trusted && outgoing.isAnonymous !== true && authorization !== undefined ? { authorization } : {}),
-          ...this.#settings.credentials.explain,
+          ...(maySendCredentials && outgoing.isAnonymous !== true && authorization !== undefined
+            ? { authorization }
+            : {}),
+          ...this.#settings.credentials.explainDenialHeaders,
           ...(form === undefined ? {} : { 'content-type': contentType, 'content-length': Buffer.byteLength(form) }),
         },
         ...(signal === undefined ? {} : { signal }),
@@ -126,18 +127,18 @@ export class NodeHttpTransport implements Transport {
   }
 }
 
-/** Creates the agent for one server. A request gets a new connection only after `guard` has accepted it. */
-async function openAgent(origin: string, { credentials, guard }: ClientSettings): Promise<Agent> {
+/** Creates the agent for one server. A request gets a new connection only after `connectionGuard` has accepted it. */
+async function openAgent(origin: string, { credentials, connectionGuard }: ClientSettings): Promise<Agent> {
   const agent = origin.startsWith('https:')
     ? await secureAgent(credentials.tls())
     : new (modules.http().Agent)(KEEP_ALIVE)
   const connect = agent.createConnection.bind(agent)
   agent.createConnection = (options, ready) => {
     const socket = connect(options)
-    if (!socket || !guard.needsCheck(origin)) return socket
-    guard.check(origin, socket, CONNECT_MS_MAX).then(
+    if (!socket || !connectionGuard.needsCheck(origin)) return socket
+    connectionGuard.check(origin, socket, CONNECT_MS_MAX).then(
       () => ready?.(null, socket),
-      (refusal: Error) => ready?.(refusal, socket),
+      (checkError: Error) => ready?.(checkError, socket),
     )
     return undefined
   }

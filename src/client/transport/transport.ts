@@ -30,8 +30,8 @@ export interface Request {
   /** Send the request only to this server. */
   readonly endpoint?: string | undefined
   /** A long poll or stream. It gets its own connection, outside the pool for short requests. */
-  readonly waits?: boolean
-  /** The request goes to the front of a lean client's queue. */
+  readonly isWatch?: boolean
+  /** The request goes to the front of the queue, in a client with the option `lean`. */
   readonly isUrgent?: boolean
   /** Return a 5xx response instead of throwing. */
   readonly anyStatus?: boolean
@@ -52,7 +52,10 @@ export interface Transport {
   send(endpoint: string, request: Request, timeoutMs: number, endpoints: Endpoints): Promise<StreamingResponse>
   /** Whether no part of the request can have reached a server. @param thrown The error from `send`. */
   isNeverSent(thrown: unknown): boolean
-  /** Closes a lean client's spare connections for short requests. The given server keeps one, or all while it has pending requests. */
+  /**
+   * Closes the spare connections for short requests, in a client with the option `lean`. The given server keeps one, or all while it has
+   * pending requests.
+   */
   closeSpareConnections?(endpoint: string): void
   /** Aborts the requests in progress and closes all connections. */
   close(): Promise<void>
@@ -92,9 +95,9 @@ export interface StreamingResponse {
 export interface Response extends Omit<StreamingResponse, 'body'> {
   readonly text: string
   /** Whether the request was read-only. */
-  readonly reads: boolean
+  readonly isRead: boolean
   /** The error of an earlier attempt of this call that may have been applied. */
-  readonly earlier: ClientError | undefined
+  readonly earlierError: ClientError | undefined
 }
 
 /** A response before its headers are interpreted. */

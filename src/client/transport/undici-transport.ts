@@ -1,5 +1,8 @@
 /**
  * The transport for long-lived programs, built on undici. It has separate connection pools for short requests and for watches.
+ *
+ * A lean client (option `lean`: an agent that mostly renews TTLs) sends its short requests through `lean-pool.ts`, which opens fewer
+ * connections.
  */
 
 import { Agent, type Dispatcher, errors } from 'undici'
@@ -9,17 +12,17 @@ import { type ClientSettings, CONNECT_MS_MAX } from '../options.ts'
 import { connectorOf } from './connector.ts'
 import type { ClientCredentials } from './credentials.ts'
 import { IDLE_MS_MAX } from './lean-connection.ts'
-import { LeanPool, type LeanPoolParts } from './lean-pool.ts'
+import { LeanPool, type LeanPoolOptions } from './lean-pool.ts'
 import { type Request, type StreamingResponse, sendWithRedirects, type Transport } from './transport.ts'
 
 /** Connections to the servers of one cluster. */
 export class UndiciTransport implements Transport {
-  readonly #shortAgent: Agent
+  readonly #requestAgent: Agent
   /** Watches hold a connection while they wait, so they have their own pool and cannot starve heartbeats. */
   readonly #watchAgent: Agent
   /** A lean client's pools for short requests, by origin. Beyond `ENDPOINTS_MAX` the oldest is closed. */
   readonly #leanPools = new Map<string, LeanPool>()
-  readonly #leanParts: LeanPoolParts | undefined
+  readonly #leanPoolOptions: LeanPoolOptions | undefined
   readonly #credentials: ClientCredentials
   /** The errors of requests of which nothing was sent. */
   readonly #neverSent = new WeakSet<object>()
@@ -34,9 +37,10 @@ export class UndiciTransport implements Transport {
         'connectionError',
         (_origin, _targets, error) => this.#neverSent.add(error),
       )
-    this.#shortAgent = agentOf(connectionsMax)
+    this.#requestAgent = agentOf(connectionsMax)
     this.#watchAgent = agentOf(watchesMax)
-    if (lean) this.#leanParts = { connector: connectorOf(settings, 0), connectionsMax, neverSent: this.#neverSent }
+    if (lean)
+      this.#leanPoolOptions = { connector: connectorOf(settings, 0), connectionsMax, neverSent: this.#neverSent }
     this.#credentials = credentials
   }
 
@@ -64,11 +68,11 @@ export class UndiciTransport implements Transport {
   async close(): Promise<void> {
     this.#isClosed = true
     for (const pool of this.#leanPools.values()) pool.destroy()
-    await Promise.all([this.#shortAgent.destroy(), this.#watchAgent.destroy()])
+    await Promise.all([this.#requestAgent.destroy(), this.#watchAgent.destroy()])
   }
 
-  #leanPoolOf(origin: string, parts: LeanPoolParts): LeanPool {
-    const pool = this.#leanPools.get(origin) ?? new LeanPool(origin, parts)
+  #leanPoolOf(origin: string, poolOptions: LeanPoolOptions): LeanPool {
+    const pool = this.#leanPools.get(origin) ?? new LeanPool(origin, poolOptions)
     for (const [oldest, oldestPool] of this.#leanPools.set(origin, pool)) {
       if (this.#leanPools.size <= ENDPOINTS_MAX) break
       this.#leanPools.delete(oldest)
@@ -90,9 +94,11 @@ export class UndiciTransport implements Transport {
     trusted: boolean,
   ): Promise<Dispatcher.ResponseData> {
     const { form, signal, contentType = 'application/x-www-form-urlencoded' } = request
-    const { authorization, explain } = this.#credentials
+    const { authorization, explainDenialHeaders } = this.#credentials
     const authHeaders =
-      trusted && request.isAnonymous !== true && authorization !== undefined ? { authorization, ...explain } : explain
+      trusted && request.isAnonymous !== true && authorization !== undefined
+        ? { authorization, ...explainDenialHeaders }
+        : explainDenialHeaders
     // Pass the origin and path separately. A URL would resolve dot segments in a key, and request another path.
     const options: Dispatcher.RequestOptions = {
       origin,
@@ -104,13 +110,13 @@ export class UndiciTransport implements Transport {
       body: form ?? null,
     }
     // After `close`, the request goes to a destroyed undici agent, which rejects it.
-    if (this.#leanParts !== undefined && request.waits !== true && !this.#isClosed)
-      return this.#leanPoolOf(origin, this.#leanParts).request(options, request, timeoutMs)
+    if (this.#leanPoolOptions !== undefined && request.isWatch !== true && !this.#isClosed)
+      return this.#leanPoolOf(origin, this.#leanPoolOptions).request(options, request, timeoutMs)
     const timeout = new AbortController()
     const timer = setTimeout(() => timeout.abort(new errors.HeadersTimeoutError()), timeoutMs)
     options.signal = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
     try {
-      return await (request.waits === true ? this.#watchAgent : this.#shortAgent).request(options)
+      return await (request.isWatch === true ? this.#watchAgent : this.#requestAgent).request(options)
     } finally {
       clearTimeout(timer)
     }

@@ -16,7 +16,7 @@ export interface BufferedEvents {
 
 export class WatchEventBuffer {
   /** Whether events were lost, through a `resync` or an overflow of the buffer. */
-  isLost = false
+  hasLostEvents = false
   readonly #shutdown = new AbortController()
   readonly #reading: Promise<void>
   #events: ChangeJson[] = []
@@ -39,14 +39,14 @@ export class WatchEventBuffer {
    * @throws the error that ended the watch.
    */
   async take(index = Number.POSITIVE_INFINITY): Promise<BufferedEvents | undefined> {
-    const isDue = (): boolean => this.#complete.count > 0 || this.#complete.index >= index
-    while (!isDue() && !this.#isEnded) {
+    const isReady = (): boolean => this.#complete.count > 0 || this.#complete.index >= index
+    while (!isReady() && !this.#isEnded) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
     }
-    if (this.isLost) return undefined
-    if (!isDue()) {
+    if (this.hasLostEvents) return undefined
+    if (!isReady()) {
       if (this.#error !== undefined) throw this.#error
       return undefined
     }
@@ -65,7 +65,7 @@ export class WatchEventBuffer {
     try {
       for await (const batch of batches) {
         if (batch.kind === 'resync' || this.#events.length >= EVENTS_MAX || this.#chars > EVENT_CHARS_MAX) {
-          this.isLost = true
+          this.hasLostEvents = true
           this.#events = []
           break
         }

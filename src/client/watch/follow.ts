@@ -8,7 +8,7 @@
 import pMap from 'p-map'
 import { scaledToHeap } from '../../platform/heap-scaling.ts'
 import { ApiError, ClientError } from '../errors.ts'
-import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from '../keys/node.ts'
+import { type ChangeJson, type EventJson, type NodeJson, parseEvent, withoutMetadata } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
 import { errorOf, staleError } from '../transport/failures.ts'
@@ -18,7 +18,7 @@ import { WatchEventBuffer } from './event-buffer.ts'
 import type { Position } from './history.ts'
 import { NoStreams } from './stream.ts'
 import { type ViewNode, ViewTree } from './view.ts'
-import { affectsPath, indexOf, normalizeKeyPath, type WatchOptions, watchBatches } from './watch.ts'
+import { affectsPath, eventIndexOf, normalizeKeyPath, type WatchOptions, watchBatches } from './watch.ts'
 
 const NODES_MAX_DEFAULT = scaledToHeap(1_000_000, 1)
 /** The default limit on the characters of all paths and values. */
@@ -78,9 +78,9 @@ export async function* followTree(
 /** One followed subtree, with the position at which it was read. */
 interface FollowedTree {
   readonly path: string
-  readonly top: string
+  readonly rootPath: string
   readonly tree: ViewTree
-  readonly read: Position
+  readonly readPosition: Position
 }
 
 /**
@@ -95,43 +95,43 @@ export async function* followTrees(
   options: FollowTogetherOptions,
 ): AsyncGenerator<ReadonlyMap<string, View>, void, void> {
   const { nodesMax = NODES_MAX_DEFAULT, charsMax = CHARS_MAX_DEFAULT, pollMs, signal, onContact } = options
-  let wanted = paths.map((path) => {
-    const top = normalizeKeyPath(path.startsWith('/') ? path : `/${path}`)
-    return { path, top, tree: new ViewTree(top, nodesMax, charsMax) }
+  let subtrees = paths.map((path) => {
+    const rootPath = normalizeKeyPath(path.startsWith('/') ? path : `/${path}`)
+    return { path, rootPath, tree: new ViewTree(rootPath, nodesMax, charsMax) }
   })
   // Consecutive losses of events. A very busy tree can lose them after every read, which must not become a tight loop.
   let losses = 0
   for (let isFirst = true; ; isFirst = false) {
     if (paths.length > 1) {
-      if (!http.streams.isWorthTrying) throw new NoStreams()
+      if (!http.streamSupport.isWorthTrying) throw new NoStreams()
       // Read into new trees. Reading several takes a while, and the caller's last views must not change partly meanwhile.
-      wanted = wanted.map((one) => ({ ...one, tree: new ViewTree(one.top, nodesMax, charsMax) }))
+      subtrees = subtrees.map((subtree) => ({ ...subtree, tree: new ViewTree(subtree.rootPath, nodesMax, charsMax) }))
     }
-    const all = await readTrees(http, prefix, wanted, isFirst, options)
-    if (all?.[0] === undefined) return
-    wanted = all
-    const tops = all.map(({ top }) => top)
-    const { read: after } = all.reduce((a, b) => (b.read.index < a.read.index ? b : a))
-    const watching = { after, pollMs, onContact, recursive: true }
+    const trees = await readTrees(http, prefix, subtrees, isFirst, options)
+    if (trees?.[0] === undefined) return
+    subtrees = trees
+    const rootPaths = trees.map(({ rootPath }) => rootPath)
+    const { readPosition: after } = trees.reduce((a, b) => (b.readPosition.index < a.readPosition.index ? b : a))
+    const watchOptions = { after, pollMs, onContact, recursive: true }
     const buffer = new WatchEventBuffer(
-      (stopSignal) => watchBatches(http, prefix, tops, { ...watching, signal: stopSignal }),
+      (stopSignal) => watchBatches(http, prefix, rootPaths, { ...watchOptions, signal: stopSignal }),
       signal,
     )
     try {
-      const index = await align(all, after.index, buffer)
+      const index = await alignToSameIndex(trees, after.index, buffer)
       if (index !== undefined) {
-        yield new Map(all.map(({ path, tree }) => [path, { index, nodes: tree.nodes, events: [], fresh: true }]))
+        yield new Map(trees.map(({ path, tree }) => [path, { index, nodes: tree.nodes, events: [], fresh: true }]))
         for (let batch = await buffer.take(); batch !== undefined; batch = await buffer.take()) {
           losses = 0
-          yield applyTo(all, batch.events)
+          yield applyTo(trees, batch.events)
         }
       }
-      if (!buffer.isLost) return
+      if (!buffer.hasLostEvents) return
     } finally {
       await buffer.close()
     }
     losses += 1
-    const target = keyTarget(prefix.full(all[0].top), { wait: true, recursive: true })
+    const target = keyTarget(prefix.toFullKey(trees[0].rootPath), { wait: true, recursive: true })
     if (losses > 1) await http.backOff({ method: 'GET', target, signal }, losses - 1, eventsLostError())
   }
 }
@@ -140,29 +140,29 @@ export async function* followTrees(
  * The trees were read at different indexes, so this applies events until all are at the highest.
  * @returns their common index, or undefined if the watch has ended.
  */
-async function align(
-  all: readonly FollowedTree[],
+async function alignToSameIndex(
+  trees: readonly FollowedTree[],
   from: number,
   buffer: WatchEventBuffer,
 ): Promise<number | undefined> {
-  const to = Math.max(...all.map(({ read }) => read.index))
+  const to = Math.max(...trees.map(({ readPosition }) => readPosition.index))
   let index = from
   while (index < to) {
     const batch = await buffer.take(to)
     if (batch === undefined) return undefined
-    applyTo(all, batch.events)
+    applyTo(trees, batch.events)
     index = batch.index
   }
   return index
 }
 
-function applyTo(all: readonly FollowedTree[], changes: readonly ChangeJson[]): ReadonlyMap<string, View> {
+function applyTo(trees: readonly FollowedTree[], changes: readonly ChangeJson[]): ReadonlyMap<string, View> {
   const views = new Map<string, View>()
-  const index = indexOf(changes.at(-1) ?? { action: 'get', node: {} })
-  for (const { path, top, tree, read } of all) {
-    const isOwn = (change: ChangeJson): boolean =>
-      indexOf(change) > read.index && affectsPath(top, true, change.node.key)
-    const events = (all.length === 1 ? changes : changes.filter(isOwn)).map(plainEvent)
+  const index = eventIndexOf(changes.at(-1) ?? { action: 'get', node: {} })
+  for (const { path, rootPath, tree, readPosition } of trees) {
+    const affectsTree = (change: ChangeJson): boolean =>
+      eventIndexOf(change) > readPosition.index && affectsPath(rootPath, true, change.node.key)
+    const events = (trees.length === 1 ? changes : changes.filter(affectsTree)).map(withoutMetadata)
     for (const event of events) tree.apply(event)
     if (events.length > 0) views.set(path, { index, nodes: tree.nodes, events, fresh: false })
   }
@@ -173,26 +173,26 @@ function applyTo(all: readonly FollowedTree[], changes: readonly ChangeJson[]): 
 async function readTrees(
   http: Http,
   prefix: Prefix,
-  wanted: readonly Omit<FollowedTree, 'read'>[],
+  subtrees: readonly Omit<FollowedTree, 'readPosition'>[],
   isFirst: boolean,
   options: FollowTogetherOptions,
 ): Promise<FollowedTree[] | undefined> {
-  const all: FollowedTree[] = []
-  const readOne = async (one: Omit<FollowedTree, 'read'>): Promise<void> => {
+  const trees: FollowedTree[] = []
+  const readOne = async (subtree: Omit<FollowedTree, 'readPosition'>): Promise<void> => {
     try {
       // Keep the trailing slash: a permission on `/app/*` covers a listing of `/app/`, but not of `/app`.
-      const listed = one.path.endsWith('/') && one.top !== '/' ? `${one.top}/` : one.top
-      const read = await readTree(http, prefix, listed, isFirst, options)
-      if (read === undefined) return
-      one.tree.replace(read.node)
-      all.push({ ...one, read: { index: read.index, clusterId: read.clusterId } })
+      const listed = subtree.path.endsWith('/') && subtree.rootPath !== '/' ? `${subtree.rootPath}/` : subtree.rootPath
+      const readPosition = await readTree(http, prefix, listed, isFirst, options)
+      if (readPosition === undefined) return
+      subtree.tree.replace(readPosition.node)
+      trees.push({ ...subtree, readPosition: { index: readPosition.index, clusterId: readPosition.clusterId } })
     } catch (error) {
       if (options.onRefused === undefined || !(error instanceof ClientError)) throw error
-      options.onRefused(one.path, error)
+      options.onRefused(subtree.path, error)
     }
   }
-  await pMap(wanted, readOne, { concurrency: READ_CONCURRENCY })
-  return http.interruption(options.signal) === undefined ? all : undefined
+  await pMap(subtrees, readOne, { concurrency: READ_CONCURRENCY })
+  return http.interruption(options.signal) === undefined ? trees : undefined
 }
 
 /**
@@ -206,7 +206,7 @@ async function readTree(
   isFirst: boolean,
   { quorum, timeoutMs, signal, onContact }: FollowOptions,
 ): Promise<({ readonly node: NodeJson | undefined } & Position) | undefined> {
-  const target = keyTarget(prefix.full(path), {
+  const target = keyTarget(prefix.toFullKey(path), {
     recursive: true,
     quorum: !isFirst || quorum === true ? true : undefined,
   })
@@ -228,7 +228,7 @@ async function readTree(
 
 /** The root node of a response. Undefined if the path does not exist. */
 function nodeOf(response: Response, prefix: Prefix): NodeJson | undefined {
-  if (response.status === 200) return prefix.node(parseEvent(response.text, true).node)
+  if (response.status === 200) return prefix.relativeNode(parseEvent(response.text, true).node)
   const error = errorOf(response)
   if (error instanceof ApiError && (error.code === 100 || error.code === 104)) return undefined
   throw error

@@ -19,10 +19,10 @@ export interface Position {
 }
 
 /** Whether a server has the history that a watch follows. */
-export type HistoryVerdict =
+export type HistoryCheckResult =
   | { readonly kind: 'same' }
   /** The server is behind, and is expected to catch up. */
-  | { readonly kind: 'lags' }
+  | { readonly kind: 'lagging' }
   /** The store has lost its data, or it is another cluster. `now` is its current position. */
   | { readonly kind: 'gone'; readonly now: Position }
 
@@ -30,7 +30,7 @@ export type HistoryVerdict =
 export class WatchedHistory {
   #index: number
   #clusterId: string
-  /** The last seen `OwnCluster.generation`. It changes on a switch to another cluster, even one with the same cluster id. */
+  /** The last seen `generation` of the cluster guard. It changes on a switch to another cluster, even one with the same cluster id. */
   #generation: number
 
   constructor({ index, clusterId }: Position, generation = 0) {
@@ -62,28 +62,28 @@ export class WatchedHistory {
    * @throws ClientError (retriable) if no majority responds; the signal's reason.
    */
   async verify(
-    polled: Position & { readonly events: readonly EventJson[] },
+    update: Position & { readonly events: readonly EventJson[] },
     http: Http,
     path: string,
     signal: AbortSignal | undefined,
-  ): Promise<HistoryVerdict> {
-    const { generation } = http.cluster
+  ): Promise<HistoryCheckResult> {
+    const { generation } = http.clusterGuard
     const hasSwitchedCluster = generation !== this.#generation
-    const gone = (now: Position): HistoryVerdict => {
+    const gone = (now: Position): HistoryCheckResult => {
       this.#generation = generation
       return { kind: 'gone', now }
     }
-    if (this.#isOtherCluster(polled)) return gone(polled)
-    if (!hasSwitchedCluster && (polled.events.length > 0 || !isBehind(polled.index, this.#index)))
+    if (this.#isOtherCluster(update)) return gone(update)
+    if (!hasSwitchedCluster && (update.events.length > 0 || !isBehind(update.index, this.#index)))
       return { kind: 'same' }
     try {
       const now = await http.request({ method: 'GET', target: keyTarget(path, { quorum: true }), signal })
       return hasSwitchedCluster || this.#isOtherCluster(now) || isBehind(now.index, this.#index)
         ? gone(now)
-        : { kind: 'lags' }
+        : { kind: 'lagging' }
     } catch (error) {
       // Without permission to read the path we cannot check, so assume that the server lags.
-      if (error instanceof ClientError && !error.retriable) return { kind: 'lags' }
+      if (error instanceof ClientError && !error.retriable) return { kind: 'lagging' }
       throw error
     }
   }

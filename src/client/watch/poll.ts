@@ -51,37 +51,37 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
   const { recursive, waitIndex, pollMs = POLL_MS_DEFAULT, knownIndex = 0, signal, onWaiting } = options
   signal?.throwIfAborted()
   requireTimerMs('pollMs', pollMs)
-  const endPoll = http.beginPoll()
+  const releaseWatchSlot = http.acquireWatchSlot()
   const abortController = new AbortController()
-  const end = (): void => abortController.abort()
-  signal?.addEventListener('abort', end, { once: true })
+  const abort = (): void => abortController.abort()
+  signal?.addEventListener('abort', abort, { once: true })
   let timer: NodeJS.Timeout | undefined
   let endLeaderCheck = (): void => {}
   let failoverError: ClientError | undefined
   try {
     const target = keyTarget(path, { wait: true, recursive, waitIndex: waitIndex === 0 ? undefined : waitIndex })
-    const request = { method: 'GET', target, signal: abortController.signal, bodyTimeoutMs: 0, waits: true } as const
+    const request = { method: 'GET', target, signal: abortController.signal, bodyTimeoutMs: 0, isWatch: true } as const
     const { index, clusterId, body, endpoint, isStale } = await http.open(request)
     if (isBehind(index, knownIndex)) {
       body.on('error', () => {}).destroy()
       return { index, event: undefined, closed: false, clusterId }
     }
-    endLeaderCheck = http.leaderCheck.begin(endpoint, {
+    endLeaderCheck = http.leaderCheck.addListener(endpoint, {
       onLeaderless: (error) => {
         failoverError = error
-        end()
+        abort()
       },
       onLeaderBack: () => onWaiting?.(),
       onUnreachable: () => {
         if (http.endpoints.current === endpoint) return
         failoverError = noResponseError(endpoint)
-        end()
+        abort()
       },
     })
     if (!isStale && !http.endpoints.isLeaderless(endpoint)) onWaiting?.()
     let text = ''
     try {
-      timer = setTimeout(end, pollMs)
+      timer = setTimeout(abort, pollMs)
       body.setEncoding('utf8')
       for await (const chunk of body) {
         text += String(chunk)
@@ -101,9 +101,9 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
     signal?.throwIfAborted()
     throw error
   } finally {
-    endPoll()
+    releaseWatchSlot()
     endLeaderCheck()
     clearTimeout(timer)
-    signal?.removeEventListener('abort', end)
+    signal?.removeEventListener('abort', abort)
   }
 }

@@ -13,9 +13,12 @@ import { RESPONSE_BYTES_MAX, type StreamingResponse } from '../transport/transpo
 import { isBehind, type Position } from './history.ts'
 import type { PollOptions } from './poll.ts'
 
-/** Limits for the requested heartbeat interval, which is a third of `pollMs`. */
+/**
+ * Limits for the requested heartbeat interval, which is a third of `pollMs`. `leanMax` is for lean clients (option `lean`): agents that
+ * mostly renew TTLs, of which a cluster may have thousands.
+ */
 const HEARTBEAT_MS = { min: 100, max: 5_000, leanMax: 6_000 } as const
-/** The client fails over after this much silence. That leaves one second of the ten within which a watch should have moved. */
+/** The client fails over after this much silence. A watch should reach another server within 10 s, and this leaves 1 s to reconnect. */
 const SILENT_MS_MAX = 9_000
 /** Extra time before a server counts as silent. After a process pause, timers fire before the lines that arrived meanwhile are read. */
 const SILENCE_GRACE_MS = 20
@@ -29,7 +32,7 @@ const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([408, 429])
 export interface WatchUpdate extends Position {
   readonly events: readonly ChangeJson[]
   /** All events up to this index have been delivered. 0 if unknown. */
-  readonly seenTo: number
+  readonly deliveredUpTo: number
 }
 
 /** The server does not support event streams. */
@@ -76,10 +79,10 @@ export async function* streamOnce(
 ): AsyncGenerator<WatchUpdate, boolean, void> {
   const { pollMs, knownIndex = 0, signal, onWaiting } = options
   signal?.throwIfAborted()
-  const endPoll = http.beginPoll()
+  const releaseWatchSlot = http.acquireWatchSlot()
   const abortController = new AbortController()
-  const end = (): void => abortController.abort()
-  signal?.addEventListener('abort', end, { once: true })
+  const abort = (): void => abortController.abort()
+  signal?.addEventListener('abort', abort, { once: true })
   let endLeaderCheck = (): void => {}
   let failoverError: ClientError | undefined
   let response: StreamingResponse | undefined
@@ -87,12 +90,12 @@ export async function* streamOnce(
     response = await openStream(http, streamTarget(paths, options, http.settings.lean), abortController.signal)
     const { index, clusterId, body, endpoint } = response
     body.on('error', () => {})
-    yield { index, clusterId, events: [], seenTo: 0 }
+    yield { index, clusterId, events: [], deliveredUpTo: 0 }
     if (isBehind(index, knownIndex)) return false
-    endLeaderCheck = http.leaderCheck.begin(endpoint, {
+    endLeaderCheck = http.leaderCheck.addListener(endpoint, {
       onLeaderless: (error) => {
         failoverError = error
-        end()
+        abort()
       },
       onLeaderBack: () => onWaiting?.(),
     })
@@ -101,19 +104,19 @@ export async function* streamOnce(
     const silentMs = Math.min(SILENT_MS_MAX, Math.max(pollMs, 3 * HEARTBEAT_MS.min))
     const onSilent = (): void => {
       http.failOver(endpoint, noResponseError(endpoint))
-      end()
+      abort()
     }
     for await (const line of linesOf(response, silentMs, onSilent)) {
-      const { index: seenTo, events, isStale, membersChanged } = parseLine(line)
+      const { index: deliveredUpTo, events, isStale, membersChanged } = parseLine(line)
       if (membersChanged) http.scheduleMemberSync()
       const turnedStale = http.endpoints.updateStale(endpoint, isStale)
       // Move on if the server has just turned stale or another is in use. Otherwise stay, since no better server is known.
       if (turnedStale || (isStale && http.endpoints.current !== endpoint)) throw staleError(endpoint)
       if (isStale) options.onStale?.(staleError(endpoint))
       else if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
-      yield { index: Math.max(index, seenTo), clusterId, events, seenTo }
+      yield { index: Math.max(index, deliveredUpTo), clusterId, events, deliveredUpTo }
       // A lean client moves its stream to the server that gets its requests.
-      if (http.hasRenewed && http.endpoints.current !== endpoint) return false
+      if (http.isRenewingLeanClient && http.endpoints.current !== endpoint) return false
     }
     return true
   } catch (error) {
@@ -126,25 +129,25 @@ export async function* streamOnce(
     throw clientError
   } finally {
     response?.body.destroy()
-    endPoll()
+    releaseWatchSlot()
     endLeaderCheck()
-    signal?.removeEventListener('abort', end)
+    signal?.removeEventListener('abort', abort)
   }
 }
 
 async function openStream(http: Http, target: string, signal: AbortSignal): Promise<StreamingResponse> {
   let response: StreamingResponse
   try {
-    response = await http.open({ method: 'GET', target, signal, bodyTimeoutMs: 0, waits: true })
+    response = await http.open({ method: 'GET', target, signal, bodyTimeoutMs: 0, isWatch: true })
   } catch (error) {
     // A 4xx without an API error code means no streams: the server is etcd, or a proxy that allows only /v2.
     if (!(error instanceof ApiError && error.code === 0 && error.status < 500) || TRANSIENT_STATUSES.has(error.status))
       throw error
     if (error.status === 414 || error.status === 431) throw new NoStreams(true)
-    http.streams.recordAttempt(false)
+    http.streamSupport.recordAttempt(false)
     throw new NoStreams()
   }
-  http.streams.recordAttempt(response.clusterId !== '')
+  http.streamSupport.recordAttempt(response.clusterId !== '')
   if (response.clusterId !== '') return response
   response.body.on('error', () => {}).destroy()
   throw new NoStreams()

@@ -4,7 +4,7 @@
 
 import type { EventJson, NodeJson } from '../keys/node.ts'
 import { treeTooLargeError } from '../keys/node.ts'
-import { ViewFolders } from './view-folders.ts'
+import { ViewDirectoryTree } from './view-directories.ts'
 
 /** A key or directory of a view. */
 export interface ViewNode {
@@ -17,41 +17,41 @@ export interface ViewNode {
   readonly modifiedIndex: number
 }
 
-/** The directory index of each view. It is built only when `foldersOf` is called. */
-const FOLDERS = new WeakMap<ReadonlyMap<string, ViewNode>, ViewFolders>()
+/** The directory tree of each view. It is built only when `directoryTreeOf` is called. */
+const DIRECTORY_TREES = new WeakMap<ReadonlyMap<string, ViewNode>, ViewDirectoryTree>()
 
 /** The nodes that have a TTL. This is not a field of the node, because programs compare and print nodes. */
-const EXPIRING = new WeakSet<ViewNode>()
+const NODES_WITH_TTL = new WeakSet<ViewNode>()
 
 export function hasTtl(node: ViewNode): boolean {
-  return EXPIRING.has(node)
+  return NODES_WITH_TTL.has(node)
 }
 
 /**
- * The nodes of a view as a tree of directories, kept up to date with the view. Call this for each view, since a reloaded tree gets new
- * folders.
+ * The nodes of a view as a tree of directories, kept up to date with the view. Call this for each view, since a reloaded view gets a new
+ * tree.
  */
-export function foldersOf(top: string, nodes: ReadonlyMap<string, ViewNode>): ViewFolders {
-  let folders = FOLDERS.get(nodes)
-  if (folders === undefined) {
-    folders = new ViewFolders(top)
-    for (const node of nodes.values()) folders.set(node.path, node)
-    FOLDERS.set(nodes, folders)
+export function directoryTreeOf(rootPath: string, nodes: ReadonlyMap<string, ViewNode>): ViewDirectoryTree {
+  let tree = DIRECTORY_TREES.get(nodes)
+  if (tree === undefined) {
+    tree = new ViewDirectoryTree(rootPath)
+    for (const node of nodes.values()) tree.set(node.path, node)
+    DIRECTORY_TREES.set(nodes, tree)
   }
-  return folders
+  return tree
 }
 
 /** Nodes by path. The root directory `/` has no node. */
 export class ViewTree {
-  readonly #top: string
+  readonly #rootPath: string
   readonly #nodesMax: number
   readonly #charsMax: number
   readonly #nodes = new Map<string, ViewNode>()
   #chars = 0
 
-  /** @param top The path of the subtree. */
-  constructor(top: string, nodesMax: number, charsMax: number) {
-    this.#top = top
+  /** @param rootPath The path of the subtree. */
+  constructor(rootPath: string, nodesMax: number, charsMax: number) {
+    this.#rootPath = rootPath
     this.#nodesMax = nodesMax
     this.#charsMax = charsMax
   }
@@ -63,7 +63,7 @@ export class ViewTree {
   /** Replaces all nodes with the result of a read. @param node Undefined empties the tree. @throws ClientError if a limit is exceeded. */
   replace(node: NodeJson | undefined): void {
     this.#nodes.clear()
-    FOLDERS.delete(this.#nodes)
+    DIRECTORY_TREES.delete(this.#nodes)
     this.#chars = 0
     if (node !== undefined) this.#putTree(node)
   }
@@ -87,18 +87,18 @@ export class ViewTree {
   #put(path: string, { dir = false, value = '', createdIndex = 0, modifiedIndex = 0, expiration }: NodeJson): void {
     const before = this.#nodes.get(path)
     const node = { path, dir, value: dir ? '' : value, createdIndex, modifiedIndex }
-    if (expiration !== undefined) EXPIRING.add(node)
+    if (expiration !== undefined) NODES_WITH_TTL.add(node)
     // An updated node keeps its position in the map, so a directory stays before its contents.
     this.#nodes.set(path, node)
-    FOLDERS.get(this.#nodes)?.set(path, node)
+    DIRECTORY_TREES.get(this.#nodes)?.set(path, node)
     this.#chars += node.value.length + (before === undefined ? path.length : -before.value.length)
-    if (this.#nodes.size > this.#nodesMax) throw treeTooLargeError(this.#top, `${this.#nodesMax} nodes`)
-    if (this.#chars > this.#charsMax) throw treeTooLargeError(this.#top, `${this.#charsMax} characters`)
+    if (this.#nodes.size > this.#nodesMax) throw treeTooLargeError(this.#rootPath, `${this.#nodesMax} nodes`)
+    if (this.#chars > this.#charsMax) throw treeTooLargeError(this.#rootPath, `${this.#charsMax} characters`)
   }
 
   /** Adds missing parent directories, since there are no events for directories that are created implicitly. */
   #addParents(path: string, index: number): void {
-    const from = this.#top === '/' ? 1 : this.#top.length
+    const from = this.#rootPath === '/' ? 1 : this.#rootPath.length
     for (let at = path.indexOf('/', from); at > 0; at = path.indexOf('/', at + 1)) {
       const parent = path.slice(0, at)
       if (this.#nodes.has(parent)) continue
@@ -107,7 +107,7 @@ export class ViewTree {
   }
 
   #remove(path: string): void {
-    if (path === '/' || path === this.#top || this.#top.startsWith(`${path}/`)) {
+    if (path === '/' || path === this.#rootPath || this.#rootPath.startsWith(`${path}/`)) {
       this.replace(undefined)
       return
     }
@@ -122,6 +122,6 @@ export class ViewTree {
     if (node === undefined) return
     this.#chars -= path.length + node.value.length
     this.#nodes.delete(path)
-    FOLDERS.get(this.#nodes)?.set(path, undefined)
+    DIRECTORY_TREES.get(this.#nodes)?.set(path, undefined)
   }
 }

@@ -6,7 +6,7 @@
  */
 import { posix } from 'node:path'
 import { ApiError, ClientError } from '../errors.ts'
-import { type ChangeJson, type EventJson, plainEvent } from '../keys/node.ts'
+import { type ChangeJson, type EventJson, withoutMetadata } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
 import { requireTimerMs } from '../options.ts'
@@ -64,7 +64,7 @@ export async function* watchKey(
     else {
       for (const change of batch.events) {
         if (http.interruption(options.signal) !== undefined) return
-        yield { kind: 'event', event: plainEvent(change), index: indexOf(change) }
+        yield { kind: 'event', event: withoutMetadata(change), index: eventIndexOf(change) }
       }
     }
   }
@@ -80,29 +80,29 @@ export async function* watchBatches(
   const { recursive = false, pollMs = POLL_MS_DEFAULT, after, signal, onContact } = options
   requireTimerMs('pollMs', pollMs)
   const pollTimeout = new PollTimeout(pollMs)
-  const fullPaths = paths.map((path) => normalizeKeyPath(prefix.full(path)))
+  const fullPaths = paths.map((path) => normalizeKeyPath(prefix.toFullKey(path)))
   const [firstPath = '/'] = fullPaths
   const isStopped = (): boolean => http.interruption(signal) !== undefined
   const backOff = (failures: number, error: ClientError): Promise<void> =>
     http.backOff({ method: 'GET', target: keyTarget(firstPath, { wait: true }), signal }, failures, error)
-  const history = new WatchedHistory(after ?? { index: 0, clusterId: '' }, http.cluster.generation)
-  let next = after === undefined ? (options.from ?? 0) : after.index + 1
+  const history = new WatchedHistory(after ?? { index: 0, clusterId: '' }, http.clusterGuard.generation)
+  let nextIndex = after === undefined ? (options.from ?? 0) : after.index + 1
   /** The current server is behind, and a linearizable read has confirmed that it only lags. */
-  let lags = false
+  let isServerLagging = false
   let failures = 0
   const onWaiting = onContact === undefined ? undefined : (): void => onContact(undefined)
   while (!isStopped()) {
     try {
-      if (next === 0) {
-        const now = await positionNow(http, firstPath, signal)
+      if (nextIndex === 0) {
+        const now = await fetchPosition(http, firstPath, signal)
         history.observe(now)
-        next = now.index + 1
+        nextIndex = now.index + 1
       }
       const streamOptions = {
         recursive,
-        waitIndex: next,
+        waitIndex: nextIndex,
         pollMs,
-        knownIndex: lags ? 0 : history.index,
+        knownIndex: isServerLagging ? 0 : history.index,
         signal,
         onWaiting,
         onStale: onContact,
@@ -113,37 +113,37 @@ export async function* watchBatches(
           await backOff(failures, watchEndedError())
           break
         }
-        const verdict = await history.verify(update, http, firstPath, signal)
-        lags = verdict.kind === 'lags'
-        if (verdict.kind === 'gone') {
-          history.restart(verdict.now)
-          next = verdict.now.index + 1
-          yield { kind: 'resync', index: verdict.now.index }
+        const historyCheck = await history.verify(update, http, firstPath, signal)
+        isServerLagging = historyCheck.kind === 'lagging'
+        if (historyCheck.kind === 'gone') {
+          history.restart(historyCheck.now)
+          nextIndex = historyCheck.now.index + 1
+          yield { kind: 'resync', index: historyCheck.now.index }
           break
         }
-        const { events, seenTo, clusterId } = update
-        history.observe({ index: events.length > 0 ? seenTo : update.index, clusterId })
-        if (seenTo === 0) continue
-        if (!update.isLast) failures = 0
+        const { events, deliveredUpTo, clusterId } = update
+        history.observe({ index: events.length > 0 ? deliveredUpTo : update.index, clusterId })
+        if (deliveredUpTo === 0) continue
+        if (!update.isClosedByServer) failures = 0
         // Advance even without events, so that the index does not fall out of the server's history.
-        next = Math.max(next, seenTo + 1)
+        nextIndex = Math.max(nextIndex, deliveredUpTo + 1)
         reportLag(http, paths[0] ?? '/', update)
         const relevant = events.filter(({ node }) => fullPaths.some((each) => affectsPath(each, recursive, node.key)))
-        yield { kind: 'events', events: relevant.map((event) => prefix.change(event)), index: next - 1 }
+        yield { kind: 'events', events: relevant.map((event) => prefix.relativeChange(event)), index: nextIndex - 1 }
       }
     } catch (error) {
       if (isStopped()) return
       if (!(error instanceof ClientError)) throw error
-      const isLost = error instanceof ApiError && error.code === 401
-      if (!isLost && !http.isTransient(error)) throw error
-      if (isLost) {
-        next = error.index + 1
+      const isHistoryCleared = error instanceof ApiError && error.code === 401
+      if (!isHistoryCleared && !http.isTransient(error)) throw error
+      if (isHistoryCleared) {
+        nextIndex = error.index + 1
         history.restart({ index: error.index, clusterId: '' })
       } else onContact?.(error)
       failures += 1
       // Back off if the history is lost twice in a row, to avoid a tight loop.
-      if (!isLost || failures > 1) await backOff(failures, error)
-      if (isLost && !isStopped()) yield { kind: 'resync', index: error.index }
+      if (!isHistoryCleared || failures > 1) await backOff(failures, error)
+      if (isHistoryCleared && !isStopped()) yield { kind: 'resync', index: error.index }
     }
   }
 }
@@ -154,9 +154,9 @@ async function* streamOrPoll(
   paths: readonly string[],
   streamOptions: StreamOptions,
   pollTimeout: PollTimeout,
-): AsyncGenerator<(WatchUpdate & { readonly isLast?: boolean }) | 'closed', void, void> {
+): AsyncGenerator<(WatchUpdate & { readonly isClosedByServer?: boolean }) | 'closed', void, void> {
   try {
-    if (!http.streams.isWorthTrying) throw new NoStreams()
+    if (!http.streamSupport.isWorthTrying) throw new NoStreams()
     if (yield* streamOnce(http, paths, streamOptions)) yield 'closed'
     return
   } catch (error) {
@@ -168,23 +168,24 @@ async function* streamOrPoll(
     pollMs: pollTimeout.pollMs,
   })
   pollTimeout.recordPoll(index, beganMs)
-  if (event === undefined) yield { index, clusterId, events: [], seenTo: index, isLast: closed }
-  else yield { index, clusterId, events: [event], seenTo: Math.max(streamOptions.waitIndex, indexOf(event)) }
+  if (event === undefined) yield { index, clusterId, events: [], deliveredUpTo: index, isClosedByServer: closed }
+  else
+    yield { index, clusterId, events: [event], deliveredUpTo: Math.max(streamOptions.waitIndex, eventIndexOf(event)) }
   if (closed) yield 'closed'
 }
 
 function reportLag(http: Http, path: string, { events, index: storeIndex }: WatchUpdate): void {
   if (http.settings.hooks.watchLag === undefined) return
-  for (const index of events.map(indexOf))
+  for (const index of events.map(eventIndexOf))
     http.callHook('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
 }
 
-export function indexOf({ node }: EventJson): number {
+export function eventIndexOf({ node }: EventJson): number {
   return node.modifiedIndex ?? 0
 }
 
 /** The current store position, from a HEAD request that needs only read permission on the key. */
-async function positionNow(http: Http, path: string, signal: AbortSignal | undefined): Promise<Position> {
+async function fetchPosition(http: Http, path: string, signal: AbortSignal | undefined): Promise<Position> {
   const response = await http.request({ method: 'HEAD', target: keyTarget(path, {}), signal })
   const { status, index } = response
   if (status !== 200 && status !== 404 && index === 0) throw errorOf(response)
@@ -198,8 +199,8 @@ async function positionNow(http: Http, path: string, signal: AbortSignal | undef
 export function affectsPath(path: string, recursive: boolean, key: string | undefined): boolean {
   if (key === undefined || key === path || key === '/' || path.startsWith(`${key}/`)) return true
   if (!recursive) return false
-  const below = path === '/' ? key : key.startsWith(`${path}/`) ? key.slice(path.length) : undefined
-  return below !== undefined && !below.includes('/_')
+  const relativePath = path === '/' ? key : key.startsWith(`${path}/`) ? key.slice(path.length) : undefined
+  return relativePath !== undefined && !relativePath.includes('/_')
 }
 
 /** Normalizes a path as the servers do. */

@@ -13,7 +13,7 @@ import type { Readable } from 'node:stream'
 import { firstReleaseOf } from '../../store/commands/feature-level.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { RowSink } from '../../store/ports.ts'
-import { receiveState } from '../../store/saving/snapshot.ts'
+import { receiveSnapshot } from '../../store/saving/snapshot.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { compareUtf8 } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -25,7 +25,7 @@ import { STANDARD_STREAM } from './streams.ts'
 
 /** The contents of a verified snapshot. */
 export interface SnapshotContents {
-  readonly head: SnapshotHeader
+  readonly header: SnapshotHeader
   readonly store: StateMachine
   /** The SHA-256 of the file, in hex. */
   readonly fileDigest: string
@@ -74,7 +74,7 @@ export async function readContents(file: string, disk: RowSink = DISCARD_ROWS): 
 
 /** Reads only the header of a file, without verifying the rest. @throws the same errors as `readContents`. */
 export function readSnapshotHeader(file: string): Promise<SnapshotHeader> {
-  return withStream(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).head)
+  return withStream(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).header)
 }
 
 /** Closes the stream, however far `use` has read it. */
@@ -103,8 +103,8 @@ export async function rebuildContents(
     }
   }
   try {
-    const store = await receiveState(chunks(), disk)
-    return { head: snapshot.head, store, fileDigest: snapshot.digest, bytes: snapshot.bytes }
+    const store = await receiveSnapshot(chunks(), disk)
+    return { header: snapshot.header, store, fileDigest: snapshot.digest, bytes: snapshot.bytes }
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'MUSTER_SNAPSHOT_BROKEN') throw error
     if (readError !== undefined) throw readError
@@ -113,8 +113,8 @@ export async function rebuildContents(
 }
 
 /** The oldest release that is known to run a cluster from this snapshot. */
-export function releaseNeeded({ store, head }: SnapshotContents): string {
-  return firstReleaseOf(store.level) ?? head.version
+export function oldestCompatibleRelease({ store, header }: SnapshotContents): string {
+  return firstReleaseOf(store.level) ?? header.version
 }
 
 /** Counts and digests a state. */
@@ -124,14 +124,14 @@ export function summarize({ tree, auth }: StateMachine): SnapshotSummary {
   let directories = 0
   let withTtl = 0
   for (const node of nodesOf(tree.find(ROOT))) {
-    // Written after each snapshot: it would make two of an unchanged tree differ.
+    // This key is written after each snapshot, so it would make two snapshots of an unchanged tree differ.
     if (node.key === LAST_SNAPSHOT_KEY) continue
-    hash.update(describe(node))
+    hash.update(digestInputOf(node))
     if (node.dir) directories += 1
     else keys += 1
     if (node.deadlineMs !== 0) withTtl += 1
   }
-  for (const node of nodesOf(tree.find(`${RESERVED_ROOT}/auth`))) hash.update(describe(node))
+  for (const node of nodesOf(tree.find(`${RESERVED_ROOT}/auth`))) hash.update(digestInputOf(node))
   return {
     ...{ keys, directories, withTtl, users: auth.count('users'), roles: auth.count('roles'), auth: auth.enabled },
     digest: hash.digest('hex'),
@@ -151,6 +151,6 @@ export function childrenOf(directory: Node | undefined): readonly Node[] {
   return [...(directory?.children?.values() ?? [])].sort((a, b) => compareUtf8(a.key, b.key))
 }
 
-function describe({ key, value, dir, createdIndex, modifiedIndex, deadlineMs, expirationMs }: Node): string {
+function digestInputOf({ key, value, dir, createdIndex, modifiedIndex, deadlineMs, expirationMs }: Node): string {
   return `${JSON.stringify([key, dir, value, createdIndex, modifiedIndex, deadlineMs, expirationMs])}\n`
 }

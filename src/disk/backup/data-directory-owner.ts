@@ -9,8 +9,8 @@ export interface DataDirectoryOwner extends ClusterIdentity {
 
 /** Returns undefined if no member has run there, or `cluster.json` cannot be read. */
 export async function ownerOf(dataDir: string): Promise<DataDirectoryOwner | undefined> {
-  const note = await readIdentityFile(dataDir)
-  if (note === undefined || note === 'unreadable') return undefined
-  const { clusterId, founding, members, memberId } = note
-  return { clusterId, founding, clientUrls: members.find(({ id }) => id === memberId)?.clientURLs ?? [] }
+  const record = await readIdentityFile(dataDir)
+  if (record === undefined || record === 'unreadable') return undefined
+  const { clusterId, founding: incarnation, members, memberId } = record
+  return { clusterId, founding: incarnation, clientUrls: members.find(({ id }) => id === memberId)?.clientURLs ?? [] }
 }

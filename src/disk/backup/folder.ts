@@ -8,7 +8,7 @@ import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DRAFT_SUFFIX } from '../../platform/replace-file.ts'
 import { readSnapshotHeader } from './contents.ts'
-import { earlierClusters, type NamedHeader } from './earlier-clusters.ts'
+import { findEarlierClusters, type NamedHeader } from './earlier-clusters.ts'
 import { type FormerCopy, keepAsFormer } from './former-copy.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
@@ -31,7 +31,7 @@ async function snapshotsIn(folder: string): Promise<readonly string[]> {
 }
 
 /** The start time of the newest snapshot, in milliseconds since 1970, or 0 if there is none. */
-export async function newestMs(folder: string): Promise<number> {
+export async function newestSnapshotMs(folder: string): Promise<number> {
   const [, day, hours, minutes, seconds] = NAME.exec((await snapshotsIn(folder))[0] ?? '') ?? []
   return day === undefined ? 0 : Date.parse(`${day}T${hours}:${minutes}:${seconds}Z`)
 }
@@ -41,7 +41,7 @@ export async function newestMs(folder: string): Promise<number> {
  *
  * The name has to record that fact: once the new cluster's first snapshots are pruned, its index may have passed that of the old cluster.
  */
-export async function keepEarlierClusters(folder: string): Promise<readonly FormerCopy[]> {
+export async function preserveEarlierClusterSnapshots(folder: string): Promise<readonly FormerCopy[]> {
   const names = (await readdir(folder)).sort()
   // Snapshots older than a `.former` file were already compared with it, and would now wrongly appear to be the last of their cluster.
   const lastFormerAt = names.findLastIndex(
@@ -50,11 +50,11 @@ export async function keepEarlierClusters(folder: string): Promise<readonly Form
   const snapshots: NamedHeader[] = []
   for (const name of names.slice(lastFormerAt + 1).filter((name) => NAME.test(name))) {
     // An unreadable snapshot is skipped, so its neighbours are compared with each other.
-    const head = await readSnapshotHeader(join(folder, name)).catch(() => undefined)
-    if (head !== undefined) snapshots.push({ name, head })
+    const header = await readSnapshotHeader(join(folder, name)).catch(() => undefined)
+    if (header !== undefined) snapshots.push({ name, header })
   }
   const kept: FormerCopy[] = []
-  for (const { name, why } of earlierClusters(snapshots)) kept.push(await keepAsFormer(join(folder, name), why))
+  for (const { name, why } of findEarlierClusters(snapshots)) kept.push(await keepAsFormer(join(folder, name), why))
   return kept
 }
 

@@ -51,9 +51,9 @@ export function isSnapshot(beginning: Buffer): boolean {
 }
 
 /** Yields the bytes of the file as fast as the consumer reads them. */
-export async function* writeSnapshot(head: SnapshotHeader, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+export async function* writeSnapshot(header: SnapshotHeader, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const hash = createHash('sha256')
-  const first = Buffer.from(`${MAGIC_PREFIX}${VERSION}\n${JSON.stringify(head)}\n`)
+  const first = Buffer.from(`${MAGIC_PREFIX}${VERSION}\n${JSON.stringify(header)}\n`)
   hash.update(first)
   yield first
   // Use one compressor for all chunks: each new one would allocate megabytes and trigger garbage collection in the member.
@@ -73,7 +73,7 @@ export async function* writeSnapshot(head: SnapshotHeader, chunks: AsyncIterable
 
 /** A snapshot that is being read. */
 export interface SnapshotFileReader {
-  readonly head: SnapshotHeader
+  readonly header: SnapshotHeader
   /**
    * Yields the rows. Read them once and to the end. @throws BackupError if the file is damaged, at the latest after the last chunk, so no
    * data may be trusted before then.
@@ -93,13 +93,13 @@ export async function readSnapshot(name: string, bytes: AsyncIterable<Buffer>): 
   const version = (await source.readLine()).match(/^muster snapshot (\d+)$/)?.[1]
   if (version === undefined) throw damagedError(name, 'it does not begin as one: it is another file, or damaged')
   if (Number(version) !== VERSION) {
-    const sentence = `cannot read ${name}: it has format ${version}, this release knows ${VERSION}; a newer muster wrote it`
-    throw new BackupError('MUSTER_BACKUP_NEWER', sentence)
+    const message = `cannot read ${name}: it has format ${version}, this release knows ${VERSION}; a newer muster wrote it`
+    throw new BackupError('MUSTER_BACKUP_NEWER', message)
   }
-  const head = parseHeader(name, await source.readLine())
+  const header = parseHeader(name, await source.readLine())
   let digest = ''
   return {
-    head,
+    header,
     async *chunks() {
       const decompressor = zlib.createZstdDecompress(DECOMPRESSION)
       pipeline(blocksOf(source), decompressor).catch(() => {})
@@ -139,17 +139,18 @@ async function* blocksOf(source: HashingReader): AsyncGenerator<Buffer, void, vo
 
 function parseHeader(name: string, line: string): SnapshotHeader {
   try {
-    const head = JSON.parse(line) as SnapshotHeader
-    const { takenAt, index, clockMs } = head
-    if (!Number.isNaN(Date.parse(takenAt)) && Number.isSafeInteger(index) && Number.isSafeInteger(clockMs)) return head
+    const header = JSON.parse(line) as SnapshotHeader
+    const { takenAt, index, clockMs } = header
+    if (!Number.isNaN(Date.parse(takenAt)) && Number.isSafeInteger(index) && Number.isSafeInteger(clockMs))
+      return header
   } catch {
     // Reported below.
   }
   throw damagedError(name, 'its second line is not what was written')
 }
 
-function damagedError(name: string, how: string, cause?: unknown): BackupError {
-  return new BackupError('MUSTER_BACKUP_DAMAGED', `${name} is no whole snapshot: ${how}`, cause)
+function damagedError(name: string, reason: string, cause?: unknown): BackupError {
+  return new BackupError('MUSTER_BACKUP_DAMAGED', `${name} is no whole snapshot: ${reason}`, cause)
 }
 
 /** Reads lines and exact byte counts from a stream, and hashes the bytes as they are read. */
@@ -169,8 +170,8 @@ class HashingReader {
     return this.#at
   }
 
-  damagedError(how: string, cause?: unknown): BackupError {
-    return damagedError(this.#name, `${how}, before byte ${this.#at}`, cause)
+  damagedError(reason: string, cause?: unknown): BackupError {
+    return damagedError(this.#name, `${reason}, before byte ${this.#at}`, cause)
   }
 
   /** Returns the next line, without its newline. */

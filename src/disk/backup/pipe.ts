@@ -8,7 +8,7 @@
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import process from 'node:process'
-import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
+import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import { rebuildContents, type SnapshotContents } from './contents.ts'
 import { isStandardOutput } from './streams.ts'
 
@@ -25,7 +25,7 @@ export interface StreamOutput {
 /** Opens a target for which `isStream` is true. Opening a named pipe waits for a reader. */
 export async function openStreamOutput(target: string): Promise<StreamOutput> {
   if (isStandardOutput(target)) return standardOutput()
-  refusePlugNPlay()
+  assertNotYarnPnp()
   const out = await open(target, 'w', 0o600)
   return {
     write: (chunk) => out.writeFile(chunk),
@@ -59,23 +59,23 @@ export interface PipeSnapshotOptions {
   readonly output: StreamOutput
   readonly bytes: AsyncIterable<Buffer>
   /** Called with the size of each received chunk. */
-  readonly onBytes: (more: number) => void
+  readonly onBytes: (byteCount: number) => void
 }
 
 /** Forwards the bytes as fast as the output accepts them. @throws BackupError, or any error from `bytes` or the output. */
 export async function pipeSnapshot({ output, bytes, onBytes }: PipeSnapshotOptions): Promise<SnapshotContents> {
-  let held: Buffer | undefined
+  let withheld: Buffer | undefined
   async function* forwarded(): AsyncGenerator<Buffer, void, void> {
     for await (const chunk of bytes) {
       if (chunk.length === 0) continue
-      if (held !== undefined) await output.write(held)
-      held = chunk
+      if (withheld !== undefined) await output.write(withheld)
+      withheld = chunk
       onBytes(chunk.length)
       yield chunk
     }
   }
   const contents = await rebuildContents('what the member sent', forwarded())
-  if (held !== undefined) await output.write(held)
+  if (withheld !== undefined) await output.write(withheld)
   await output.finish()
   return contents
 }

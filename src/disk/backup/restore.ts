@@ -18,12 +18,12 @@ import { saveState } from '../../replica/saving/save-state.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
 import type { AuthPut, Command } from '../../store/commands/command.ts'
 import { FeatureLevel, LEVEL_MAX } from '../../store/commands/feature-level.ts'
-import { UNCONDITIONAL } from '../../store/commands/fence.ts'
+import { UNCONDITIONAL_FENCE } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
 import { STORE_FOLDER } from '../data-directory.ts'
 import { Database } from '../database.ts'
 import { IDENTITY_FILE, readIdentityFile } from '../identity-file.ts'
-import { isUnused, setUnusedAside } from '../unused-data.ts'
+import { isUnusedState, moveUnusedDataAside } from '../unused-data.ts'
 import { readContents, type SnapshotContents } from './contents.ts'
 import { BackupError } from './errors.ts'
 
@@ -50,10 +50,13 @@ export interface RestoreOptions {
   readonly token: string
   /** How far the store index is advanced. With 0 it is unchanged, and the event history is kept. */
   readonly indexAhead: number
-  /** The member's folder from `muster init`. If it is given, the data of an empty single-member cluster are replaced. */
-  readonly folder?: string | undefined
+  /**
+   * The configuration folder that `muster init` wrote for this member. If it is given, the data of an empty single-member cluster are
+   * replaced.
+   */
+  readonly configFolder?: string | undefined
   /** Changes to users, roles and tokens. They must come out the same for every member. */
-  readonly secure?: ((contents: SnapshotContents) => readonly AuthPut[]) | undefined
+  readonly authChanges?: ((contents: SnapshotContents) => readonly AuthPut[]) | undefined
 }
 
 export interface RestoreResult {
@@ -69,18 +72,18 @@ export interface RestoreResult {
  * fails.
  */
 export async function restore(options: RestoreOptions): Promise<RestoreResult> {
-  const { dataDir, folder } = options
+  const { dataDir, configFolder } = options
   const wasCreated = (await mkdir(dataDir, { recursive: true, mode: 0o700 })) !== undefined
-  const canReplace = folder !== undefined && (await isUnusedDatabase(dataDir))
+  const canReplace = configFolder !== undefined && (await isUnusedDatabase(dataDir))
   await checkEmpty(dataDir, canReplace ? [DB_FOLDER, IDENTITY_FILE] : [])
   const staging = join(dataDir, STAGING_FOLDER)
   if (existsSync(staging)) await clearLeftovers(staging)
   try {
     const restored = await restoreInto(staging, options)
     if (process.getuid?.() === 0)
-      await chownTree(wasCreated ? dataDir : staging, wasCreated ? (folder ?? dataDir) : dataDir)
+      await chownTree(wasCreated ? dataDir : staging, wasCreated ? (configFolder ?? dataDir) : dataDir)
     // A supervisor may have started the member meanwhile.
-    if (canReplace && (await isUnusedDatabase(dataDir))) await setUnusedAside(dataDir)
+    if (canReplace && (await isUnusedDatabase(dataDir))) await moveUnusedDataAside(dataDir)
     // Fails if a concurrent restore finished first, because a rename never replaces a non-empty folder.
     await rename(join(staging, DB_FOLDER), join(dataDir, DB_FOLDER))
     await syncFolder(dataDir)
@@ -112,7 +115,7 @@ async function isUnusedDatabase(dataDir: string): Promise<boolean> {
   try {
     const disk = await Database.open(dataDir)
     const state = await disk.load().finally(() => disk.close())
-    return state === undefined || isUnused(state)
+    return state === undefined || isUnusedState(state)
   } catch (error) {
     if (error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED') return false
     throw error
@@ -127,16 +130,16 @@ async function checkEmpty(dataDir: string, except: readonly string[]): Promise<v
     (name) => !IGNORED_FILE.test(name) && ![STAGING_FOLDER, ...except].includes(name),
   )
   if (found.length === 0) return
-  const sentence = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
-  throw new BackupError('MUSTER_RESTORE_OVER_DATA', sentence)
+  const message = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
+  throw new BackupError('MUSTER_RESTORE_OVER_DATA', message)
 }
 
 /** Removes the files of a killed restore. @throws StoreError MUSTER_DATA_DIR_LOCKED if a restore is still running. */
 async function clearLeftovers(staging: string): Promise<void> {
-  const left = await Database.open(staging).catch((error: unknown) => {
+  const leftover = await Database.open(staging).catch((error: unknown) => {
     if (error instanceof Error && 'code' in error && error.code === 'MUSTER_DATA_DIR_LOCKED') throw error
   })
-  await left?.close()
+  await leftover?.close()
   await rm(staging, { recursive: true, force: true })
 }
 
@@ -147,10 +150,10 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
     const staging = disk.stage(false)
     const contents = await readContents(options.file, staging)
     if (contents.store.level > LEVEL_MAX) {
-      const sentence = `cannot restore ${options.file}: its cluster uses features that this release lacks. Restore it with muster ${contents.head.version} or newer`
-      throw new BackupError('MUSTER_BACKUP_NEWER', sentence)
+      const message = `cannot restore ${options.file}: its cluster uses features that this release lacks. Restore it with muster ${contents.header.version} or newer`
+      throw new BackupError('MUSTER_BACKUP_NEWER', message)
     }
-    const raft = restoredState(contents, options, options.secure?.(contents))
+    const raft = restoredState(contents, options, options.authChanges?.(contents))
     await saveState(disk, { raft, store: contents.store }, { isRestored: true }, staging)
     return { contents, ...raft.identity }
   } finally {
@@ -166,24 +169,24 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
 export function restoredState(
   {
     store,
-    head,
+    header,
     fileDigest,
-  }: Pick<SnapshotContents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
+  }: Pick<SnapshotContents, 'store' | 'fileDigest'> & { readonly header: { readonly clockMs: number } },
   options: Omit<RestoreOptions, 'file' | 'dataDir'>,
   puts: readonly AuthPut[] = [],
 ): StoredRaftState {
   const { name, token, indexAhead } = options
   // Members with a different index offset or different logins would diverge, so they get different cluster ids. With the defaults, the ids
   // match those of earlier releases.
-  const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}${puts.map(({ value }) => value)}`
+  const idSeed = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}${puts.map(({ value }) => value)}`
   const members = options.members
-    .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, origin) }))
+    .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, idSeed) }))
     .sort((a, b) => compareMemberIds(a.id, b.id))
   const self = members.find((member) => member.name === name)
   if (self === undefined) throw new TypeError(`cannot restore as "${name}": it is not among the initial members`)
 
   // Each key keeps the TTL that it had left when the snapshot was taken.
-  const stampMs = Math.max(store.clockMs, head.clockMs)
+  const stampMs = Math.max(store.clockMs, header.clockMs)
   const apply = (command: Command): void => {
     store.apply({ index: store.appliedIndex + 1, term: store.appliedTerm, stampMs }, command)
   }
@@ -196,7 +199,7 @@ export function restoredState(
     apply({ kind: 'access', prevAuthIndex: store.auth.index, puts })
   }
   const index = Math.min(store.storeIndex + indexAhead, ADVANCED_INDEX_MAX)
-  if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index, fence: UNCONDITIONAL })
+  if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index, fence: UNCONDITIONAL_FENCE })
 
   const voters = members.map(({ id }) => id)
   const membership = { voters, learners: [] }

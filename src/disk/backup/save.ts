@@ -4,8 +4,8 @@
  * The file gets its final name only once it is complete, synced, and has been read back as a restore would read it.
  */
 
-import { discontinuity } from '../../platform/lineage.ts'
-import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
+import { describeDiscontinuity } from '../../platform/lineage.ts'
+import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import { DraftFile } from '../../platform/replace-file.ts'
 import { readContents, readSnapshotHeader, type SnapshotContents } from './contents.ts'
 import { commitCopy, type FormerCopy } from './former-copy.ts'
@@ -15,20 +15,20 @@ export interface SaveSnapshotOptions {
   readonly bytes: AsyncIterable<Buffer>
   readonly signal: AbortSignal
   /** Called with the size of each received chunk, and with 0 when all bytes have arrived and verification starts. */
-  readonly onBytes: (more: number) => void
+  readonly onBytes: (byteCount: number) => void
   /** Called if the existing file is kept under another name. */
-  readonly onFormer?: (former: FormerCopy) => void
+  readonly onFormerCopyKept?: (former: FormerCopy) => void
 }
 
 /** @throws BackupError, an error from `bytes` or the file system, or the signal's reason. No file is left behind in that case. */
-export async function saveTo({
+export async function saveSnapshotFile({
   file,
   bytes,
   signal,
   onBytes,
-  onFormer,
+  onFormerCopyKept,
 }: SaveSnapshotOptions): Promise<SnapshotContents> {
-  refusePlugNPlay()
+  assertNotYarnPnp()
   await using draft = await DraftFile.open(file)
   for await (const chunk of bytes) {
     signal.throwIfAborted()
@@ -39,9 +39,11 @@ export async function saveTo({
   const contents = await readContents(draft.path)
   signal.throwIfAborted()
   const former = await commitCopy(draft, async (path) => {
-    const head = await readSnapshotHeader(path).catch(() => undefined)
-    return head === undefined ? `${file} was no snapshot that this release reads` : discontinuity(head, contents.head)
+    const header = await readSnapshotHeader(path).catch(() => undefined)
+    return header === undefined
+      ? `${file} was no snapshot that this release reads`
+      : describeDiscontinuity(header, contents.header)
   })
-  if (former !== undefined) onFormer?.(former)
+  if (former !== undefined) onFormerCopyKept?.(former)
   return contents
 }

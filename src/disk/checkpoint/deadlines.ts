@@ -1,9 +1,9 @@
 /**
- * Stores the renewed deadlines of a checkpoint in rows separate from their nodes. So a renewal rewrites no value, and a thousand renewals
- * cost LevelDB one row.
+ * Stores the renewed TTL deadlines of a checkpoint in rows separate from their nodes. So a renewal rewrites no value, and a thousand
+ * renewals cost LevelDB one row.
  *
- * A deadline applies only if its index is later than that of the node's row. So an outdated deadline is harmless, and the checkpoint's
- * proof detects a missing one.
+ * A deadline applies only if its index is later than that of the node's row. So an outdated deadline is harmless, and the tree checksum in
+ * the checkpoint's header detects a missing one.
  *
  * A row is a list of: path (u32 and UTF-8), store index, deadline and expiration (f64 each). Rows are numbered from 0.
  */

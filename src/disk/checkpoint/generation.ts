@@ -17,7 +17,7 @@ import type { CheckpointDb, Files } from '../files.ts'
 import { firstIndexOf, type StoredBlock } from '../history/block.ts'
 import type { RequireSpace } from '../spare-space.ts'
 import { type DeadlineCounts, NO_DEADLINES, writeDeadlines } from './deadlines.ts'
-import { type CheckpointHeader, generationFolder, proofOfBlocks } from './header.ts'
+import { type CheckpointHeader, checksumOfBlocks, generationFolder } from './header.ts'
 import { appendChecksum, verifyRow } from './row-checksum.ts'
 
 /** About a millisecond of work. Each row is charged `ROW_COST_BYTES` in addition to its size. */
@@ -41,7 +41,7 @@ export class Generation {
   /** The LevelDB can no longer be written. */
   isBroken = false
   /** Events up to this index were found damaged. */
-  lostTo = 0
+  lostUpToIndex = 0
   readonly #parts: GenerationParts
   /** The blocks that have rows in the checkpoint. Undefined if there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
@@ -51,14 +51,14 @@ export class Generation {
   #db: CheckpointDb | undefined
   #writtenBytes = 0
 
-  /** @param head The header of the existing checkpoint, which names `blocks`. */
-  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], head?: CheckpointHeader) {
+  /** @param header The header of the existing checkpoint, which names `blocks`. */
+  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], header?: CheckpointHeader) {
     this.#parts = parts
     this.#number = number
     this.blocks = blocks
-    this.#savedBlocks = head === undefined ? undefined : new Set(blocks)
-    this.#savedIndex = head?.marks.appliedIndex ?? 0
-    this.#deadlines = head?.deadlines
+    this.#savedBlocks = header === undefined ? undefined : new Set(blocks)
+    this.#savedIndex = header?.marks.appliedIndex ?? 0
+    this.#deadlines = header?.deadlines
   }
 
   /** The generation number, which changes with each `reopen`. */
@@ -99,12 +99,12 @@ export class Generation {
     const db = await files.openDb(generationFolder(number), original)
     try {
       const stored = await db.get(STATE_METADATA_KEY)
-      const head = stored && verifyRow(STATE_METADATA_KEY, stored)
+      const header = stored && verifyRow(STATE_METADATA_KEY, stored)
       if (
-        head === undefined ||
-        (JSON.parse(head.toString()) as CheckpointHeader).marks.appliedIndex !== this.#savedIndex
+        header === undefined ||
+        (JSON.parse(header.toString()) as CheckpointHeader).marks.appliedIndex !== this.#savedIndex
       ) {
-        throw files.damaged({
+        throw files.damageError({
           file: original,
           what: `it no longer stands at entry ${this.#savedIndex}`,
           missing: LAST_WRITES_LOST,
@@ -131,7 +131,7 @@ export class Generation {
 
   /** `blocks` must already hold the checkpoint's blocks. @param requireSpace Given for a generation's first checkpoint. */
   async write(
-    { changes, ttlNodes, marks, membership, checksum }: Checkpoint,
+    { changes, ttlNodes, stateMeta: stateMetadata, membership, checksum }: Checkpoint,
     requireSpace?: RequireSpace,
   ): Promise<void> {
     const db = await this.#open()
@@ -160,12 +160,18 @@ export class Generation {
     const saved = this.#savedBlocks ?? new Set<StoredBlock>()
     for (const block of saved) if (!kept.has(block)) db.del(eventKey(firstIndexOf(block)))
     for (const block of kept) if (!saved.has(block)) this.#putJson(db, eventKey(firstIndexOf(block)), block)
-    const head: CheckpointHeader = { marks, membership, nodes: checksum, blocks: proofOfBlocks(blocks).data, deadlines }
-    this.#putJson(db, STATE_METADATA_KEY, head)
+    const header: CheckpointHeader = {
+      marks: stateMetadata,
+      membership,
+      nodes: checksum,
+      blocks: checksumOfBlocks(blocks).data,
+      deadlines,
+    }
+    this.#putJson(db, STATE_METADATA_KEY, header)
     await writeBatch()
     this.#savedBlocks = kept
     this.#deadlines = deadlines
-    this.#savedIndex = marks.appliedIndex
+    this.#savedIndex = stateMetadata.appliedIndex
   }
 
   async close(): Promise<void> {
@@ -180,10 +186,10 @@ export class Generation {
     return this.#db
   }
 
-  async #writeDeadlines(db: CheckpointDb, timed: TtlNodes): Promise<DeadlineCounts> {
+  async #writeDeadlines(db: CheckpointDb, ttlNodes: TtlNodes): Promise<DeadlineCounts> {
     const { pause } = this.#parts
     const batch = { put: (key: Buffer) => void this.#put(db, key), del: (key: Buffer) => db.del(key), pause }
-    return writeDeadlines(writer, timed, this.#deadlines ?? NO_DEADLINES, batch)
+    return writeDeadlines(writer, ttlNodes, this.#deadlines ?? NO_DEADLINES, batch)
   }
 
   #putJson(db: CheckpointDb, key: Buffer, content: CheckpointHeader | StoredBlock): void {

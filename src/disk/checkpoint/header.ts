@@ -1,8 +1,8 @@
 /**
- * The checkpoint's header row, and the names of generation folders.
+ * The checkpoint's header row, and the folder names of its generations (numbered copies).
  *
- * The header and the rows that describe history blocks are JSON. The header is stored under `STATE_METADATA_KEY`, and a block under the key of its
- * first event.
+ * The header and the rows that describe history blocks are JSON. The header is stored under `STATE_METADATA_KEY`, and a block under the key
+ * of its first event. The stored field `marks` holds the state metadata: the store's indexes, clock and counters.
  */
 
 import type { Membership } from '../../raft/types.ts'
@@ -32,8 +32,8 @@ export function generationsIn(names: readonly string[]): number[] {
   return names.flatMap((name) => (/^keys-\d+$/.test(name) ? [Number(name.slice(5))] : []))
 }
 
-export function proofOfBlocks(blocks: readonly StoredBlock[]): TreeChecksum {
-  const proof = new TreeChecksum()
-  for (const block of blocks) proof.addVersion(firstIndexOf(block), lastIndexOf(block), block.checksum)
-  return proof
+export function checksumOfBlocks(blocks: readonly StoredBlock[]): TreeChecksum {
+  const checksum = new TreeChecksum()
+  for (const block of blocks) checksum.addVersion(firstIndexOf(block), lastIndexOf(block), block.checksum)
+  return checksum
 }

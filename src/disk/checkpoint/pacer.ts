@@ -4,7 +4,7 @@
  * With one slice per event loop iteration, a checkpoint would take half of a busy member's time for a while. All members checkpoint at the
  * same entry, so the writes of that moment would determine the p99 latency.
  */
-import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
+import { setImmediate as nextEventLoopTurn, setTimeout as wait } from 'node:timers/promises'
 
 /** The sleep after each slice of about a millisecond. */
 export const SLEEP_MS = 6
@@ -50,7 +50,7 @@ export class CheckpointPacer {
   pause(): Promise<void> {
     const shouldSleep = this.#isBusy && this.#sleepsLeft > 0 && this.#bytes < this.#stopSleepingAtBytes
     this.#isBusy = false
-    if (!shouldSleep) return nextPass()
+    if (!shouldSleep) return nextEventLoopTurn()
     this.#sleepsLeft -= 1
     return this.#sleep()
   }

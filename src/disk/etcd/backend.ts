@@ -118,8 +118,8 @@ class Bolt {
   /** Reads a page with its overflow pages. */
   async #page(id: number): Promise<Buffer> {
     const position = id * this.#pageBytes
-    const head = await readAt(this.#file, position, HEADER_BYTES)
-    const bytes = (head.readUInt32LE(OVERFLOW_AT) + 1) * this.#pageBytes
+    const header = await readAt(this.#file, position, HEADER_BYTES)
+    const bytes = (header.readUInt32LE(OVERFLOW_AT) + 1) * this.#pageBytes
     if (position + bytes > this.#fileBytes) throw new Error('a page reaches beyond its end')
     return readAt(this.#file, position, bytes)
   }

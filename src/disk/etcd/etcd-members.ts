@@ -40,7 +40,7 @@ export class EtcdMembers {
         putAttributes(attributes, true)
         return
       case 'promote':
-        putAttributes({ peerURLs: this.#stored().get(id)?.peerURLs ?? [], isLearner: false }, true)
+        putAttributes({ peerURLs: this.#storedMembers().get(id)?.peerURLs ?? [], isLearner: false }, true)
         this.learners.delete(id)
         this.voters.add(id)
         return
@@ -54,15 +54,16 @@ export class EtcdMembers {
 
   #isAccepted({ kind, id, attributes }: EtcdMemberChange): boolean {
     if (this.#store.internal.find(`/0/removed_members/${id}`) !== undefined) return false
-    const stored = this.#stored()
+    const stored = this.#storedMembers()
     const member = stored.get(id)
     stored.delete(id)
-    const others = [...stored.values()]
-    const isUrlTaken = others.some(({ peerURLs }) => peerURLs?.some((url) => attributes.peerURLs?.includes(url)))
+    const otherMembers = [...stored.values()]
+    const isUrlTaken = otherMembers.some(({ peerURLs }) => peerURLs?.some((url) => attributes.peerURLs?.includes(url)))
     switch (kind) {
       case 'add': {
-        const hasRoom = !attributes.isLearner || others.filter(({ isLearner }) => isLearner).length < LEARNERS_MAX
-        return member === undefined && !isUrlTaken && hasRoom
+        const isWithinLearnerLimit =
+          !attributes.isLearner || otherMembers.filter(({ isLearner }) => isLearner).length < LEARNERS_MAX
+        return member === undefined && !isUrlTaken && isWithinLearnerLimit
       }
       case 'update':
         return member !== undefined && !isUrlTaken
@@ -73,7 +74,7 @@ export class EtcdMembers {
     }
   }
 
-  #stored(): Map<string, RaftAttributes> {
+  #storedMembers(): Map<string, RaftAttributes> {
     const { internal } = this.#store
     const stored = new Map<string, RaftAttributes>()
     for (const { key } of internal.find('/0/members')?.children?.values() ?? []) {

@@ -83,7 +83,7 @@ const VERSION = 2
  * etcd orders expirations by the nanosecond. A JavaScript number holds nanoseconds exactly for only 104 days, so times here are relative to
  * an epoch 50 days before the start of the log.
  */
-const DAYS_BEFORE = 50n
+const EPOCH_OFFSET_DAYS = 50n
 const DAY_NS = 86_400_000_000_000n
 const MS_NS = 1_000_000n
 
@@ -105,7 +105,7 @@ export class EtcdStore {
 
   /** @param startNs The approximate start time of the log, in nanoseconds since 1970. */
   constructor(startNs: bigint) {
-    this.#epochNs = startNs - DAYS_BEFORE * DAY_NS
+    this.#epochNs = startNs - EPOCH_OFFSET_DAYS * DAY_NS
     this.#clock = this.#timeOf(startNs)
   }
 
@@ -134,7 +134,7 @@ export class EtcdStore {
     this.clearedTo = Math.max(0, StartIndex - 1)
     for (let at = 0; at < Queue.Size; at += 1) {
       const event = Queue.Events[(Queue.Front + at) % Queue.Capacity]
-      if (event !== null && event !== undefined && isKey(event.node.key)) this.events.push(readEvent(event))
+      if (event !== null && event !== undefined && isClientPath(event.node.key)) this.events.push(readEvent(event))
     }
   }
 
@@ -153,9 +153,9 @@ export class EtcdStore {
   }
 
   #write(request: EtcdRequest, now: number): void {
-    const isClientKey = isKey(request.path)
+    const isClientKey = isClientPath(request.path)
     const tree = isClientKey ? this.keys : this.internal
-    tree.advanceTo(this.#index)
+    tree.advanceIndexTo(this.#index)
     const path = isClientKey ? request.path.slice(KEYS_PREFIX.length) || '/' : trimTrailingSlash(request.path)
     const { expirationNs } = request
     const ttl =
@@ -163,7 +163,7 @@ export class EtcdStore {
         ? undefined
         : { ms: this.#timeOf(expirationNs) - now, expirationMs: ceilMs(expirationNs) }
     // etcd proposes no SYNC while no key has a TTL, which may be for days.
-    if (ttl !== undefined && this.keys.nextDue() === undefined) this.#isTimeKnown = false
+    if (ttl !== undefined && this.keys.nextToExpire() === undefined) this.#isTimeKnown = false
     const { kind, outcome } = execute(tree, path, request, ttl, now, this.dialect)
     if (this.dialect === '2.0' && isClientKey && !outcome.ok && dependsOnRelease(request, tree.find(path))) {
       throw etcdDataUnsuitable(
@@ -195,8 +195,8 @@ export class EtcdStore {
   #expire(time: number): void {
     this.#clock = Math.max(this.#clock, time)
     this.#isTimeKnown = true
-    this.keys.advanceTo(this.#index)
-    while (this.keys.dueAt(time) !== undefined) {
+    this.keys.advanceIndexTo(this.#index)
+    while (this.keys.firstExpiredAt(time) !== undefined) {
       expire(this.keys, time, (event) => {
         this.counters.expireCount += 1
         this.#recordEvent(event, time)
@@ -206,16 +206,16 @@ export class EtcdStore {
   }
 
   #insertSubtree({ Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children: children }: EtcdNodeJson): void {
-    const tree = isKey(Path) ? this.keys : this.internal
-    const path = isKey(Path) ? Path.slice(KEYS_PREFIX.length) : Path
+    const tree = isClientPath(Path) ? this.keys : this.internal
+    const path = isClientPath(Path) ? Path.slice(KEYS_PREFIX.length) : Path
     const expirationNs = ExpireTime.startsWith('0001-') ? undefined : nanoseconds(ExpireTime)
-    const due = expirationNs === undefined ? 0 : this.#timeOf(expirationNs)
+    const deadline = expirationNs === undefined ? 0 : this.#timeOf(expirationNs)
     const expirationMs = ceilMs(expirationNs ?? 0n)
     if (path !== '') {
       const node =
         children === null
-          ? makeFile(path, Value, CreatedIndex, ModifiedIndex, due, expirationMs)
-          : makeDirectory(path, CreatedIndex, due, expirationMs, new Children())
+          ? makeFile(path, Value, CreatedIndex, ModifiedIndex, deadline, expirationMs)
+          : makeDirectory(path, CreatedIndex, deadline, expirationMs, new Children())
       tree.put(tree.walk(path), path, node, CreatedIndex)
     }
     for (const child of Object.values(children ?? {})) this.#insertSubtree(child)
@@ -269,7 +269,7 @@ function dependsOnRelease(request: EtcdRequest, node: Node | undefined): boolean
   return method === 'PUT' && prevExist === true && (prevIndex !== 0n || prevValue !== '') && node !== undefined
 }
 
-function isKey(path: string): boolean {
+function isClientPath(path: string): boolean {
   return path === KEYS_PREFIX || path.startsWith(`${KEYS_PREFIX}/`)
 }
 

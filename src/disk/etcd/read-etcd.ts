@@ -25,7 +25,7 @@ export interface EtcdData {
   readonly walDir: string
   readonly store: EtcdStore
   /** Whether there are keys of etcd's v3 API too, which are not in the store. */
-  readonly usesApi3: boolean
+  readonly hasV3Keys: boolean
   /** The index of the last log entry. */
   readonly index: number
   readonly term: number
@@ -34,7 +34,7 @@ export interface EtcdData {
   /** The latest term that the member knew. */
   readonly currentTerm: number
   /** When etcd was last known to be running, in milliseconds since 1970. */
-  readonly aliveMs: number
+  readonly lastRunningAtMs: number
   /** The path of the newest snapshot, if it was damaged and an older snapshot and the log were used instead. */
   readonly damagedSnapshot: string | undefined
 }
@@ -50,10 +50,10 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
   const folder = join(dataDir, ETCD_FOLDER)
   const wal = await findWal(dataDir, walDir)
   const { snapshot, log, damagedSnapshot } = await readSnapshotAndLog(join(folder, 'snap'), wal)
-  const { changedMs } = await newestFile(wal)
+  const { changedMs: modifiedAtMs } = await newestFile(wal)
   const requests = log.entries.map((entry) => readEntry(wal, entry))
-  const syncsNs = nextSyncs(requests)
-  const store = new EtcdStore(syncsNs[0] ?? BigInt(Math.floor(changedMs)) * 1_000_000n)
+  const nextSyncTimesNs = nextSyncs(requests)
+  const store = new EtcdStore(nextSyncTimesNs[0] ?? BigInt(Math.floor(modifiedAtMs)) * 1_000_000n)
   if (snapshot !== undefined) {
     try {
       store.load(Buffer.from(snapshot.store).toString('utf8'))
@@ -67,12 +67,12 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
   // Only etcd 3 has that database.
   if (backend === undefined) store.dialect = dialectOf(store, requests)
   const members = new EtcdMembers(store, snapshot?.voters, snapshot?.learners)
-  let usesApi3 = backend?.hasKeys ?? false
+  let hasV3Keys = backend?.hasKeys ?? false
   for (const [at, request] of requests.entries()) {
     if (request === undefined) continue
-    if (request === 'api3Put') usesApi3 ||= (snapshot?.index ?? 0) + at + 1 > (backend?.appliedIndex ?? 0)
+    if (request === 'api3Put') hasV3Keys ||= (snapshot?.index ?? 0) + at + 1 > (backend?.appliedIndex ?? 0)
     else if ('kind' in request) members.change(request)
-    else store.execute(request, syncsNs[at])
+    else store.execute(request, nextSyncTimesNs[at])
   }
   const { index, term } = endOf(snapshot, log)
   return {
@@ -82,12 +82,12 @@ export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> 
     learners: [...members.learners],
     walDir: wal,
     store,
-    usesApi3,
+    hasV3Keys,
     index,
     term,
     commitIndex: Math.max(log.commitIndex, snapshot?.index ?? 0),
     currentTerm: Math.max(log.term, term),
-    aliveMs: store.isTimeKnown ? store.clockMs : Math.floor(changedMs),
+    lastRunningAtMs: store.isTimeKnown ? store.clockMs : Math.floor(modifiedAtMs),
     damagedSnapshot,
   }
 }
@@ -105,11 +105,11 @@ function endOf(snapshot: EtcdSnapshot | undefined, log: EtcdLog): Pick<EtcdData,
 
 /** Falls back to the default location, in case the log was moved there but the flag was kept. */
 async function findWal(dataDir: string, walDir: string): Promise<string> {
-  const usual = defaultWalDir(dataDir)
-  for (const folder of [walDir, usual]) if (folder !== '' && (await hasWalFiles(folder))) return resolve(folder)
-  if (existsSync(usual)) throw etcdDataDamaged(usual, 'holds no log that goes on behind the snapshot')
+  const defaultDir = defaultWalDir(dataDir)
+  for (const folder of [walDir, defaultDir]) if (folder !== '' && (await hasWalFiles(folder))) return resolve(folder)
+  if (existsSync(defaultDir)) throw etcdDataDamaged(defaultDir, 'holds no log that goes on behind the snapshot')
   throw etcdDataUnsuitable(
-    `there is no log in ${walDir || usual}; set --wal-dir to the directory where etcd kept its log`,
+    `there is no log in ${walDir || defaultDir}; set --wal-dir to the directory where etcd kept its log`,
   )
 }
 

@@ -23,16 +23,16 @@ export function* rowsOf(data: EtcdData): Generator<StateRow, void, void> {
     const batch = events.slice(at, at + EVENTS_PER_ROW)
     yield [eventKey(batch[0]?.index ?? 0), encodeEvents(writer, batch)]
   }
-  const marks = {
+  const stateMetadata = {
     appliedIndex: data.index,
     appliedTerm: data.term,
     // The TTL clock continues from this time.
-    stampMs: data.aliveMs,
+    stampMs: data.lastRunningAtMs,
     storeIndex: store.index,
     clearedTo: store.clearedTo,
     counters: store.counters,
   }
-  yield [STATE_METADATA_KEY, encodeStateMetadata(writer, marks)]
+  yield [STATE_METADATA_KEY, encodeStateMetadata(writer, stateMetadata)]
 }
 
 /** Yields every client key and directory, each directory before its children. */

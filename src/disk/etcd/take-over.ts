@@ -22,9 +22,9 @@ import { writeTakeoverFile } from './takeover-file.ts'
  * @param walDir etcd's `--wal-dir`, or empty if it had none.
  * @throws TakeoverError
  */
-export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean, walDir = ''): Promise<EtcdData> {
+export async function readForTakeover(dataDir: string, leaveApi3Keys: boolean, walDir = ''): Promise<EtcdData> {
   const data = await readEtcd(dataDir, walDir)
-  if (data.usesApi3 && !leaveApi3Keys) {
+  if (data.hasV3Keys && !leaveApi3Keys) {
     throw etcdDataUnsuitable(
       `${dataDir} also holds keys of etcd's v3 API, which muster does not serve; to leave them behind, start with --leave-api3-keys`,
     )
@@ -46,9 +46,9 @@ export async function takeOver(
   options: StoreOptions,
 ): Promise<StoredMemberState> {
   const staging = disk.stage(false)
-  const intake = new RowImporter(staging, options)
-  for (const [key, value] of rowsOf(data)) if (intake.add(key, value)) await intake.flush()
-  const state = { raft: raftStateOf(data), store: await intake.finish() }
+  const importer = new RowImporter(staging, options)
+  for (const [key, value] of rowsOf(data)) if (importer.add(key, value)) await importer.flush()
+  const state = { raft: raftStateOf(data), store: await importer.finish() }
   await writeTakeoverFile(dataDir, data)
   await saveState(disk, state, {}, staging)
   return state
@@ -62,10 +62,10 @@ function raftStateOf({
   index,
   term,
   currentTerm,
-  aliveMs,
+  lastRunningAtMs,
 }: EtcdData): StoredRaftState {
   const membership = { voters: voters.map(memberId), learners: learners.map(memberId) }
-  const logStart: SnapshotMeta = { index, term, stampMs: aliveMs, membership }
+  const logStart: SnapshotMeta = { index, term, stampMs: lastRunningAtMs, membership }
   return {
     identity: { clusterId, memberId: memberId(id) },
     hardState: { term: currentTerm, vote: undefined, commitIndex: index },

@@ -37,11 +37,11 @@ export async function readAcceptorState(dataDir: string): Promise<unknown> {
   return (await readTakeoverFile(dataDir))?.pledge
 }
 
-/** Durably records the end of etcd's log. @param pledge The acceptor state. If undefined, the stored state is kept. */
+/** Durably records the end of etcd's log. @param acceptorState Stored in the field `pledge`. If undefined, the stored state is kept. */
 export async function writeTakeoverFile(
   dataDir: string,
   { index, term, walDir }: LogEnd,
-  pledge?: unknown,
+  acceptorState?: unknown,
 ): Promise<void> {
   const newest = await newestFile(walDir)
   const walDirField = walDir === resolve(defaultWalDir(dataDir)) ? {} : { walDir }
@@ -50,7 +50,7 @@ export async function writeTakeoverFile(
     term,
     ...walDirField,
     ...newest,
-    pledge: pledge ?? (await readAcceptorState(dataDir)),
+    pledge: acceptorState ?? (await readAcceptorState(dataDir)),
   }
   const path = join(dataDir, FILE)
   await replaceFile(path, `${JSON.stringify(record)}\n`, { isInternal: true })
@@ -62,13 +62,13 @@ export async function writeTakeoverFile(
  *
  * @throws TakeoverError
  */
-export async function checkNotResumed(dataDir: string): Promise<void> {
+export async function checkEtcdNotResumed(dataDir: string): Promise<void> {
   const record = await readTakeoverFile(dataDir)
   if (record === undefined || !hasEtcdData(dataDir)) return
   const walDir = record.walDir ?? defaultWalDir(dataDir)
   if (!(await hasWalFiles(walDir))) return
-  const now = await newestFile(walDir)
-  if (now.file === record.file && now.changedMs === record.changedMs) return
+  const current = await newestFile(walDir)
+  if (current.file === record.file && current.changedMs === record.changedMs) return
   // A copy of the directory may have different modification times, so compare the log itself.
   const { index, term } = await readLogEnd(dataDir, walDir)
   if (index <= record.index && term === (record.term ?? term)) return

@@ -16,7 +16,7 @@ import type { Row, StateRow } from '../../store/saving/rows.ts'
 import { ANY_KEY_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
 import { readLevelDb } from '../leveldb/read.ts'
 import type { DbLocation } from '../leveldb/verify.ts'
-import { MARK_FILE, readMark } from '../wal/sync-mark.ts'
+import { readSyncMark, SYNC_MARK_FILE } from '../wal/sync-mark.ts'
 import type { DbSummary } from './old-database.ts'
 import {
   COUNT_KEY,
@@ -39,7 +39,7 @@ const WHOLE_HISTORY = {
 }
 
 export interface LegacyDatabase extends DbSummary {
-  readonly place: DbLocation
+  readonly location: DbLocation
   readonly version: number
 }
 
@@ -52,49 +52,49 @@ export async function migrate(
   disk: Disk,
   progress?: (rows: number, fraction: number) => void,
 ): Promise<void> {
-  const { place, version, rowCount } = old
+  const { location, version, rowCount } = old
   const damaged = (what: string, cause?: unknown): Error =>
-    dataDamaged(place.directory, { file: place.folder, what, missing: ANY_KEY_LOST }, cause)
+    dataDamaged(location.directory, { file: location.folder, what, missing: ANY_KEY_LOST }, cause)
   const ring = version === 2 ? await rowsOfRing(old) : []
-  const headRow = (key: Buffer): Buffer | undefined => {
+  const latestMetaRow = (key: Buffer): Buffer | undefined => {
     const newer = ring.findLast((row) => row.key.equals(key))
     if (newer === undefined) return old.metaRows.get(key.toString('latin1'))
     return newer.type === 'put' ? newer.value : undefined
   }
-  const decodeRow = rowDecoderFor(version, headRow(MIGRATED_KEY))
+  const decodeRow = rowDecoderFor(version, latestMetaRow(MIGRATED_KEY))
   const decodeOrThrow = (key: Buffer, stored: Buffer): Buffer => {
     const value = decodeRow(key, stored)
     if (value !== undefined) return value
     throw damaged(`the row ${JSON.stringify(key.toString('latin1', 0, 100))} is not what was written`)
   }
-  const pointer = headRow(GENERATION_KEY)
-  const generation = pointer === undefined ? 1 : decodeOrThrow(GENERATION_KEY, pointer).readUInt32BE()
+  const generationRow = latestMetaRow(GENERATION_KEY)
+  const generation = generationRow === undefined ? 1 : decodeOrThrow(GENERATION_KEY, generationRow).readUInt32BE()
   const staging = disk.stage(false)
-  const intake = new RowImporter(staging, { history: WHOLE_HISTORY })
+  const importer = new RowImporter(staging, { history: WHOLE_HISTORY })
   const raftRows: StateRow[] = []
-  const read: StateRow[] = []
+  const pendingRows: StateRow[] = []
   let count = 0
   const collectRows: RowsVisitor = (rows, from, to) => {
     for (let at = from; at < to; at += 1)
-      read.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
+      pendingRows.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
   }
   const processRows = async (): Promise<void> => {
-    count += read.length
-    for (const [key, stored] of read.splice(0)) {
+    count += pendingRows.length
+    for (const [key, stored] of pendingRows.splice(0)) {
       if (key[0] === FORMAT_SECTION) continue
       // Verify every row. Otherwise a row with a corrupted key would be skipped silently.
       const value = decodeOrThrow(key, stored)
       const stateKey = stateKeyOf(key, generation)
       if (key[0] === RAFT_SECTION) raftRows.push([key, value])
-      else if (stateKey !== undefined && intake.add(stateKey, value)) await intake.flush()
+      else if (stateKey !== undefined && importer.add(stateKey, value)) await importer.flush()
     }
     progress?.(count, Math.min(1, count / rowCount))
   }
   try {
-    await readLevelDb(place, collectRows, processRows, ring)
+    await readLevelDb(location, collectRows, processRows, ring)
     await processRows()
     const { raft, metadata } = readRaftRows(raftRows)
-    if (raft !== undefined) return await saveState(disk, { raft, store: await intake.finish() }, metadata, staging)
+    if (raft !== undefined) return await saveState(disk, { raft, store: await importer.finish() }, metadata, staging)
     staging.discard()
     await disk.write({ metadata }, true)
   } catch (error) {
@@ -104,12 +104,12 @@ export async function migrate(
 }
 
 /** The rows of the batches that are in the ring file but not yet in LevelDB. */
-async function rowsOfRing({ place: { directory, folder }, metaRows }: LegacyDatabase): Promise<readonly Row[]> {
+async function rowsOfRing({ location: { directory, folder }, metaRows }: LegacyDatabase): Promise<readonly Row[]> {
   const damaged = (file: string, what: string): Error =>
     dataDamaged(directory, { file: join(folder, file), what, missing: LAST_WRITES_LOST })
-  const mark = await readMark(join(directory, folder))
-  if (mark === undefined) {
-    throw damaged(MARK_FILE, 'it is missing or damaged, so nobody can tell whether the last writes are there')
+  const syncMark = await readSyncMark(join(directory, folder))
+  if (syncMark === undefined) {
+    throw damaged(SYNC_MARK_FILE, 'it is missing or damaged, so nobody can tell whether the last writes are there')
   }
   const stored = parseWriteCount(metaRows.get(COUNT_KEY.toString('latin1')))
   if (stored === undefined) throw damaged('', 'the count of its writes has changed')
@@ -117,11 +117,11 @@ async function rowsOfRing({ place: { directory, folder }, metaRows }: LegacyData
     if (error.code === 'ENOENT') return Buffer.alloc(0)
     throw fileUnreadable(directory, join(folder, RING_FILE), error)
   })
-  const { batches, countMax } = readSectors(ring, stored)
-  const consecutive = batches.filter((batch, at) => batch.count === stored + 1 + at)
+  const { batches, sequenceMax } = readSectors(ring, stored)
+  const consecutive = batches.filter((batch, at) => batch.sequence === stored + 1 + at)
   const count = stored + consecutive.length
   // Each batch was synced before the next began, so a power cut can only have torn the last.
-  const known = Math.max(mark.count, countMax - 1)
-  if (known > count) throw damaged('', `it ends with write ${count}, and write ${known} was on the disk`)
+  const syncedCount = Math.max(syncMark.count, sequenceMax - 1)
+  if (syncedCount > count) throw damaged('', `it ends with write ${count}, and write ${syncedCount} was on the disk`)
   return consecutive.flatMap(({ rows }) => rows)
 }

@@ -1,8 +1,8 @@
 /**
  * The keys and checksums of rows in formats 1 and 2, which kept everything in one LevelDB.
  *
- * Node, marks and event rows are as in the current format, except that their keys have a generation (u32) after the section byte. Log rows
- * are in `raft-rows.ts`.
+ * Rows of nodes, state metadata and events are as in the current format, except that their keys have a generation (u32) after the section
+ * byte. Log rows are in `raft-rows.ts`.
  *
  * Format 1 had no checksums. In format 2, each row outside section `f` ends with a checksum. If the checksum is bitwise inverted, the value
  * is a Zstandard frame, optionally preceded by a skippable frame. During a migration from format 1, only the rows up to a certain key had

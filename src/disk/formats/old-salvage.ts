@@ -20,7 +20,7 @@ import {
 } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { FORMAT_KEY } from '../data-directory.ts'
-import { isProcessError } from '../errors.ts'
+import { isEnvironmentError } from '../errors.ts'
 import { type SalvagedFiles, salvageFiles } from '../leveldb/salvage.ts'
 import { addEntries, type SalvageableData } from '../salvage/salvageable-data.ts'
 import {
@@ -41,49 +41,50 @@ export async function readOldSalvageableData(folder: string): Promise<Salvageabl
   const stored = (key: Buffer): Buffer | undefined => files.rows.get(key.toString('latin1'))
   const isFormat1 = stored(FORMAT_KEY)?.at(-1) === 1 && stored(COUNT_KEY) === undefined
   const decodeRow = rowDecoderFor(isFormat1 ? 1 : 2, stored(MIGRATED_KEY))
-  let { lost } = files
+  let { corruptCount } = files
   const rows: (readonly [key: Buffer, value: Buffer | undefined])[] = []
   for (const name of [...files.rows.keys()].sort()) {
     const key = Buffer.from(name, 'latin1')
     if (key[0] === FORMAT_SECTION) continue
     const raw = stored(key)
     const value = raw && decodeRow(key, raw)
-    if (raw !== undefined && value === undefined) lost += 1
+    if (raw !== undefined && value === undefined) corruptCount += 1
     else rows.push([key, value])
   }
   const liveRows = rows.filter((row): row is StateRow => row[1] !== undefined)
-  // If the generation row is lost, use the newest generation that has a marks row.
+  // If the generation row is lost, use the newest generation that has a state metadata row.
   const generation =
     liveRows.find(([key]) => key.equals(GENERATION_KEY))?.[1].readUInt32BE() ??
-    liveRows.findLast(([key]) => key[0] === Section.marks)?.[0].readUInt32BE(1) ??
+    liveRows.findLast(([key]) => key[0] === Section.stateMeta)?.[0].readUInt32BE(1) ??
     1
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
-  let marks: StateMetadata | undefined
+  let stateMetadata: StateMetadata | undefined
   for (const [oldKey, value] of rows) {
     const key = stateKeyOf(oldKey, generation)
     if (key?.[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
-    else if (key?.[0] === Section.marks) marks = value && decodeStateMetadata(value)
+    else if (key?.[0] === Section.stateMeta) stateMetadata = value && decodeStateMetadata(value)
     else if (key !== undefined && value !== undefined) events.push(...(unlessDamaged(() => decodeEvents(value)) ?? []))
   }
   const raftRows = liveRows.filter(([key]) => key[0] === RAFT_SECTION)
   const entries: Entry[] = []
   for (const page of raftRows.filter(isPage)) addEntries(entries, unlessDamaged(() => entriesOfPage(page)) ?? [])
   const metadata = unlessDamaged(() => readRaftRows(raftRows.filter((row) => !isPage(row))))?.raft ?? {}
-  return { nodes, hasAllNodes: false, marks, events, entries, steps: new Map(), metadata, lost }
+  return { nodes, hasAllNodes: false, stateMetadata, events, entries, indexSteps: new Map(), metadata, corruptCount }
 }
 
 /** Applies the ring file's complete batches that are newer than LevelDB's rows. */
 async function withRing(files: SalvagedFiles, folder: string): Promise<SalvagedFiles> {
   const bytes = await readFile(join(folder, RING_FILE)).catch((error: NodeJS.ErrnoException) => error)
-  if (isProcessError(bytes)) throw bytes
-  if (bytes instanceof Error) return bytes.code === 'ENOENT' ? files : { ...files, lost: files.lost + 1 }
+  if (isEnvironmentError(bytes)) throw bytes
+  if (bytes instanceof Error)
+    return bytes.code === 'ENOENT' ? files : { ...files, corruptCount: files.corruptCount + 1 }
   const { batches, damagedAt } = readSectors(bytes, parseWriteCount(files.rows.get(COUNT_KEY.toString('latin1'))) ?? 0)
   const rows = new Map(files.rows)
   for (const row of batches.flatMap((batch) => batch.rows)) {
     rows.set(row.key.toString('latin1'), row.type === 'put' ? row.value : undefined)
   }
-  return { rows, lost: files.lost + damagedAt.length }
+  return { rows, corruptCount: files.corruptCount + damagedAt.length }
 }
 
 function unlessDamaged<T>(read: () => T): T | undefined {

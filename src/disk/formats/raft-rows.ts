@@ -34,9 +34,9 @@ export function entriesOfPage(row: StateRow): readonly Entry[] {
 /** Throws if a row is damaged or missing. @param rows In key order. */
 export function readRaftRows(rows: readonly StateRow[]): OldRaft {
   const metadataRows = new Map<string, unknown[]>()
-  const all: Entry[] = []
+  const allEntries: Entry[] = []
   for (const row of rows) {
-    if (isPage(row)) appendEntries(all, entriesOfPage(row))
+    if (isPage(row)) appendEntries(allEntries, entriesOfPage(row))
     else metadataRows.set(row[0].toString('latin1', 1), unpack(bodyOf(row)) as unknown[])
   }
   const metadata: LogMetadataChanges = {}
@@ -44,10 +44,13 @@ export function readRaftRows(rows: readonly StateRow[]): OldRaft {
   if (application !== undefined) metadata.application = JSON.parse(String(application))
   if (rows.length === (application === undefined ? 0 : 1)) return { raft: undefined, metadata }
 
-  const [identity, hard, start, members] = ['i', 'h', 's', 'm'].map((letter) => metadataRows.get(letter))
-  assert(identity && hard && start && members, 'rows of the log are missing that were written together with the first')
+  const [identity, hardState, start, members] = ['i', 'h', 's', 'm'].map((letter) => metadataRows.get(letter))
+  assert(
+    identity && hardState && start && members,
+    'rows of the log are missing that were written together with the first',
+  )
   const [index, term, stampMs] = start.map(Number) as [number, number, number]
-  const entries = all.filter((entry) => entry.index > index)
+  const entries = allEntries.filter((entry) => entry.index > index)
   assert((entries[0]?.index ?? index + 1) === index + 1, `the log has a hole before index ${entries[0]?.index}`)
   // Release 0.1.0 ignores these rows, even when it turns the data into a new cluster. So each row names the cluster that it belongs to.
   const ofThisCluster = (letter: string): unknown => {
@@ -55,12 +58,12 @@ export function readRaftRows(rows: readonly StateRow[]): OldRaft {
     return clusterId === identity[0] ? content : undefined
   }
   if (ofThisCluster('d') !== undefined) metadata.roster = JSON.parse(String(ofThisCluster('d')))
-  if (ofThisCluster('b') === hard[0]) metadata.isRestored = true
+  if (ofThisCluster('b') === hardState[0]) metadata.isRestored = true
   if (metadataRows.has('f')) metadata.isRefounded = true
-  const vote = hard[1] ? memberId(String(hard[1])) : undefined
+  const vote = hardState[1] ? memberId(String(hardState[1])) : undefined
   const raft: StoredRaftState = {
     identity: { clusterId: String(identity[0]), memberId: memberId(String(identity[1])) },
-    hardState: { term: Number(hard[0]), vote, commitIndex: Number(hard[2]) },
+    hardState: { term: Number(hardState[0]), vote, commitIndex: Number(hardState[2]) },
     logStart: { index, term, stampMs, membership: membershipOf(start[3], start[4]) },
     membership: membershipOf(members[0], members[1]),
     entries,

@@ -25,41 +25,41 @@ const EMPTY = Buffer.alloc(SECTOR_BYTES)
 /** Rows that were written together. */
 export interface RingBatch {
   /** The batch's sequence number among all synced writes of the database. */
-  readonly count: number
+  readonly sequence: number
   readonly rows: readonly Row[]
 }
 
 export interface RingContents {
-  /** The intact batches, ordered by `count`. Their rows are copies, not views of the file. */
+  /** The intact batches, ordered by `sequence`. Their rows are copies, not views of the file. */
   readonly batches: readonly RingBatch[]
-  /** The highest `count` in any intact sector, or 0 if there is none. */
-  readonly countMax: number
+  /** The highest sequence number in any intact sector, or 0 if there is none. */
+  readonly sequenceMax: number
   /** The offsets of corrupt sectors. */
   readonly damagedAt: readonly number[]
 }
 
-/** Parses a ring file. Batches with a `count` up to `after` are verified but not returned. */
+/** Parses a ring file. Batches with a sequence number up to `after` are verified but not returned. */
 export function readSectors(file: Buffer, after: number): RingContents {
   const payloads = new Map<number, Buffer[]>()
   const batches: RingBatch[] = []
   const damagedAt: number[] = []
-  let countMax = 0
+  let sequenceMax = 0
   for (let at = 0; at + SECTOR_BYTES <= file.length; at += SECTOR_BYTES) {
     if (EMPTY.compare(file, at, at + SECTOR_BYTES) === 0) continue
     if (file.readUInt32BE(at) !== sectorChecksum(file, at, at)) {
       damagedAt.push(at)
       continue
     }
-    const count = file.readDoubleBE(at + COUNT_AT)
-    countMax = Math.max(countMax, count)
-    if (count <= after) continue
+    const sequence = file.readDoubleBE(at + COUNT_AT)
+    sequenceMax = Math.max(sequenceMax, sequence)
+    if (sequence <= after) continue
     const length = file.readUInt32BE(at + LENGTH_AT)
-    const found = payloads.get(count) ?? []
-    payloads.set(count, found)
+    const found = payloads.get(sequence) ?? []
+    payloads.set(sequence, found)
     found.push(file.subarray(at + PAYLOAD_AT, at + SECTOR_BYTES))
-    if (found.length === sectorsFor(length)) batches.push({ count, rows: rowsIn(Buffer.concat(found, length)) })
+    if (found.length === sectorsFor(length)) batches.push({ sequence, rows: rowsIn(Buffer.concat(found, length)) })
   }
-  return { batches: batches.sort((a, b) => a.count - b.count), countMax, damagedAt }
+  return { batches: batches.sort((a, b) => a.sequence - b.sequence), sequenceMax, damagedAt }
 }
 
 function rowsIn(bytes: Buffer): Row[] {

@@ -23,7 +23,7 @@ export interface ValueRef {
 /** Describes a block on disk. */
 export interface StoredBlock {
   readonly runs: readonly EventRun[]
-  /** The size that counts against the history window. */
+  /** The size that counts against the history window: the recent events that are kept for watchers. */
   readonly bytes: number
   readonly file: number
   readonly from: number
@@ -98,7 +98,7 @@ export function blockOfRow(row: Buffer, count: number): Buffer {
 /** The returned events still lack the values that `valueRefs` point to. */
 export function decodeBlock(bytes: Buffer): {
   readonly events: readonly Event[]
-  readonly referrals: readonly ValueRef[]
+  readonly valueRefs: readonly ValueRef[]
 } {
   const reader = new ByteReader(bytes)
   const events = decodeEvents(reader.bytes(reader.u32()))
@@ -111,7 +111,7 @@ export function decodeBlock(bytes: Buffer): {
     return { value, prevValue: (flags & RefFlag.prevValue) === 0 ? undefined : readLocation(reader) }
   })
   reader.end()
-  return { events, referrals: valueRefs }
+  return { events, valueRefs }
 }
 
 /** Returns the event with each referenced value replaced by the result of `at`. */

@@ -54,7 +54,7 @@ export class HistoryFiles {
   async readFrom(blocks: readonly StoredBlock[], fromIndex: number): Promise<readonly Event[] | LostEvents> {
     const block = blocks.find((one) => lastIndexOf(one) >= fromIndex)
     if (block === undefined) return []
-    return (await this.read(block))?.filter(({ index }) => index >= fromIndex) ?? { lostTo: lastIndexOf(block) }
+    return (await this.read(block))?.filter(({ index }) => index >= fromIndex) ?? { lostUpToIndex: lastIndexOf(block) }
   }
 
   /** Returns the events before the index `before`, from the last block that has any. Returns no events if that block is damaged. */
@@ -69,12 +69,12 @@ export class HistoryFiles {
     try {
       const [content] = await this.#files.readRanges(pathOf(block.file), [block])
       if (content === undefined || crc32(content) !== block.checksum) return undefined
-      const { events, referrals } = decodeBlock(content)
+      const { events, valueRefs } = decodeBlock(content)
       const values = await this.#readValues(
-        referrals.flatMap(({ value, prevValue }) => [value ?? [], prevValue ?? []].flat()),
+        valueRefs.flatMap(({ value, prevValue }) => [value ?? [], prevValue ?? []].flat()),
       )
       return (
-        values && events.map((event, at) => withValues(event, referrals[at], (location) => values.get(location) ?? ''))
+        values && events.map((event, at) => withValues(event, valueRefs[at], (location) => values.get(location) ?? ''))
       )
     } catch (error) {
       if (isDamage(error)) return undefined

@@ -23,7 +23,7 @@ export interface ThinningParts {
   readonly history: HistoryFiles
   readonly pause: () => Promise<void>
   /** Events up to this index were found damaged. */
-  readonly lostTo: number
+  readonly lostUpToIndex: number
 }
 
 /** @param blocks All blocks, including the new ones of this checkpoint. @returns the blocks that the checkpoint keeps, in order. */
@@ -31,36 +31,36 @@ export async function thinHistory(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
   {
-    marks,
+    stateMeta: stateMetadata,
     retainedEvents,
     retentionBounds,
     purges,
-  }: Pick<CheckpointData, 'marks' | 'retainedEvents' | 'retentionBounds' | 'purges'>,
+  }: Pick<CheckpointData, 'stateMeta' | 'retainedEvents' | 'retentionBounds' | 'purges'>,
 ): Promise<readonly StoredBlock[]> {
-  const window = blocks.filter((block) => lastIndexOf(block) > marks.clearedTo)
+  const window = blocks.filter((block) => lastIndexOf(block) > stateMetadata.clearedTo)
   const budget = { events: retentionBounds.eventsMax, bytes: retentionBounds.bytesMax }
   /** Charges the budget, from the newest events to the oldest. A block that starts within the budget is kept whole. */
-  const fits = (amount: EventTotals | undefined): boolean => {
+  const chargeBudget = (amount: EventTotals | undefined): boolean => {
     if (amount === undefined || budget.events <= 0 || budget.bytes <= 0) return false
     budget.events -= amount.events
     budget.bytes -= amount.bytes
     return true
   }
-  for (const { kept } of window) fits(kept)
-  const fresh = retainedEvents.toReversed().filter((event) => fits({ events: 1, bytes: rowBytes(event) }))
+  for (const { kept: retainedTotals } of window) chargeBudget(retainedTotals)
+  const newEvents = retainedEvents.toReversed().filter((event) => chargeBudget({ events: 1, bytes: rowBytes(event) }))
   const outsideWindow = blocks.filter(
-    (block) => lastIndexOf(block) <= marks.clearedTo && lastIndexOf(block) > parts.lostTo,
+    (block) => lastIndexOf(block) <= stateMetadata.clearedTo && lastIndexOf(block) > parts.lostUpToIndex,
   )
-  const staying = outsideWindow.toReversed().filter(({ kept }) => fits(kept))
+  const keptBlocks = outsideWindow.toReversed().filter(({ kept: retainedTotals }) => chargeBudget(retainedTotals))
   if (purges.length > 0) {
-    const older = await rewrite(parts, staying.reverse(), purges)
-    return [...older, ...(await writeToOwnFiles(parts, fresh.reverse())), ...window]
+    const older = await rewrite(parts, keptBlocks.reverse(), purges)
+    return [...older, ...(await writeToOwnFiles(parts, newEvents.reverse())), ...window]
   }
-  const leaving = staying.filter((block) => block.isThinned !== true)
-  const thinned = staying.filter((block) => block.isThinned === true)
-  if (leaving.length + fresh.length === 0) return [...thinned.reverse(), ...window]
-  if (thinned[0] !== undefined && thinned[0].bytes < SMALL_BYTES_MAX) leaving.push(thinned.shift() as StoredBlock)
-  const events = [...(await readRetainedEvents(parts.history, leaving.reverse())), ...fresh.reverse()]
+  const blocksToThin = keptBlocks.filter((block) => block.isThinned !== true)
+  const thinned = keptBlocks.filter((block) => block.isThinned === true)
+  if (blocksToThin.length + newEvents.length === 0) return [...thinned.reverse(), ...window]
+  if (thinned[0] !== undefined && thinned[0].bytes < SMALL_BYTES_MAX) blocksToThin.push(thinned.shift() as StoredBlock)
+  const events = [...(await readRetainedEvents(parts.history, blocksToThin.reverse())), ...newEvents.reverse()]
   return [...thinned.reverse(), ...(await writeToOwnFiles(parts, events)), ...window]
 }
 

@@ -26,7 +26,7 @@ type ReusableBatch = ReturnType<LevelDb['batch']> & { _write(options: { readonly
  */
 const TABLES_MAX = 1000
 
-/** How much LevelDB's `SILENT_LOG` and `MANIFEST` may grow, as a fraction of the write buffer. */
+/** How much LevelDB's LOG and MANIFEST files may grow, as a fraction of the write buffer. */
 const META_FILES_FRACTION = 1 / 8
 /** Startup has to sort the rows that are not yet in a table, so LevelDB is made to flush a table after this many rows. */
 const JOURNAL_ROWS_MAX = 16 * 1024
@@ -75,7 +75,7 @@ function toWriteError({ directory, folder }: DbLocation, error: unknown): Error 
   return dataDamaged(directory, { file: folder, what: 'files of it are missing', missing: ANY_KEY_LOST }, error)
 }
 
-/** LevelDB's `SILENT_LOG` and `MANIFEST` files, and the total size at which the database should be reopened. */
+/** LevelDB's LOG and MANIFEST files, and the total size at which the database should be reopened. */
 interface MetaFiles {
   readonly paths: readonly string[]
   readonly bytesMax: number

@@ -22,7 +22,7 @@ const LINKS_UNSUPPORTED_CODES: ReadonlySet<unknown> = new Set([
 ])
 const CHECKED_ROWS = 256
 
-interface Readable {
+interface ReadableDb {
   getMany(keys: Buffer[], options: { readonly fillCache: boolean }): Promise<(Buffer | undefined)[]>
 }
 
@@ -45,7 +45,11 @@ export async function copyLevelDb(from: DbLocation, to: DbLocation): Promise<rea
 }
 
 /** @throws StoreError MUSTER_DATA_DAMAGED unless the open copy has these rows. */
-export async function checkCopy({ directory, folder }: DbLocation, db: Readable, rows: readonly Row[]): Promise<void> {
+export async function checkCopy(
+  { directory, folder }: DbLocation,
+  db: ReadableDb,
+  rows: readonly Row[],
+): Promise<void> {
   for (let from = 0; from < rows.length; from += CHECKED_ROWS) {
     const batch = rows.slice(from, from + CHECKED_ROWS)
     const found = await db.getMany(
@@ -62,11 +66,11 @@ export async function checkCopy({ directory, folder }: DbLocation, db: Readable,
   }
 }
 
-/** See `Files.trimDb`. */
-export async function trimLevelDb(location: DbLocation): Promise<void> {
+/** See `Files.removeObsoleteDbFiles`. */
+export async function removeObsoleteFiles(location: DbLocation): Promise<void> {
   // Without `CURRENT`, the live files cannot be determined.
   const found = await filesOf(location).catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
-  for (const name of found?.others ?? []) await rm(join(location.directory, location.folder, name), { force: true })
+  for (const name of found?.obsolete ?? []) await rm(join(location.directory, location.folder, name), { force: true })
 }
 
 async function linkOrCopy(from: string, to: string): Promise<void> {

@@ -43,9 +43,9 @@ export function findGap(
       if (batch.length < BATCH_HEADER_BYTES) return { name, what: 'it holds something that is no batch' }
       if (torn !== undefined && !allowTornEnd) return torn
       const first = batch.readUInt32LE(0) + batch.readUInt32LE(4) * 2 ** 32
-      const isLate = next === undefined ? first > lastSequence + 1 : first !== next
-      const isExcused = allowTornEnd && at === 0 && next !== undefined && first > next
-      if (isLate && !isExcused) return { name, what: `writes in front of number ${first} are missing` }
+      const isOutOfSequence = next === undefined ? first > lastSequence + 1 : first !== next
+      const isGapAllowed = allowTornEnd && at === 0 && next !== undefined && first > next
+      if (isOutOfSequence && !isGapAllowed) return { name, what: `writes in front of number ${first} are missing` }
       next = first + batch.readUInt32LE(8)
     }
     if (damagedAt !== undefined) return { name, what: `the record at byte ${damagedAt} is not what was written` }

@@ -28,24 +28,24 @@ import {
 /**
  * See `Files.readDb`. The `file` of the returned damage begins with the folder's name.
  *
- * @param later Rows that override all others.
+ * @param overridingRows Rows that override all others.
  */
 export async function readLevelDb(
   location: DbLocation,
-  take: RowsVisitor,
+  visit: RowsVisitor,
   throttle?: Throttle,
-  later: readonly Row[] = [],
+  overridingRows: readonly Row[] = [],
 ): Promise<Damage | undefined> {
   const { directory, folder } = location
-  let flaw: Damage | undefined
-  const recordFlaw = (name: string, what: string): void => {
-    flaw ??= { file: join(basename(folder), name), what, missing: LAST_WRITES_LOST }
+  let fileDamage: Damage | undefined
+  const recordDamage = (name: string, what: string): void => {
+    fileDamage ??= { file: join(basename(folder), name), what, missing: LAST_WRITES_LOST }
   }
   const names = await namesIn(location)
   let name = await readCurrent(location, names)
   if (name === undefined || !names.includes(name)) {
     const what = 'it is missing, or names no file that is there'
-    recordFlaw(CURRENT, what)
+    recordDamage(CURRENT, what)
     name = names
       .filter((each) => MANIFEST.test(each))
       .toSorted()
@@ -53,20 +53,20 @@ export async function readLevelDb(
     if (name === undefined) throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY_LOST })
   }
   const { manifest, tornAt } = await readManifestFile(location, name)
-  if (tornAt !== undefined) recordFlaw(name, `it ends in the middle of a record, at byte ${tornAt}`)
+  if (tornAt !== undefined) recordDamage(name, `it ends in the middle of a record, at byte ${tornAt}`)
   const journals = await readJournals(location, manifest, names)
   const first = fileName(manifest.logNumber, 'log')
-  if (manifest.logNumber > 0 && journals[0]?.name !== first) recordFlaw(first, 'it is missing')
+  if (manifest.logNumber > 0 && journals[0]?.name !== first) recordDamage(first, 'it is missing')
   const gap = findGap(journals, { lastSequence: manifest.lastSequence, allowTornEnd: false })
-  if (gap !== undefined) recordFlaw(gap.name, gap.what)
+  if (gap !== undefined) recordDamage(gap.name, gap.what)
   try {
-    const newer: Row[] = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch)).concat(later)
-    await scanTables(runsOf(location, manifest, names), take, { newer, throttle })
+    const newer: Row[] = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch)).concat(overridingRows)
+    await scanTables(runsOf(location, manifest, names), visit, { newer, throttle })
   } catch (error) {
     const file = error instanceof Error && 'path' in error ? relative(directory, String(error.path)) : folder
     if (error instanceof FieldError)
       throw dataDamaged(directory, { file, what: error.message, missing: ANY_KEY_LOST }, error)
     throw fileUnreadable(directory, file, error)
   }
-  return flaw
+  return fileDamage
 }

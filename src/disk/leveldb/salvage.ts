@@ -9,7 +9,7 @@
  */
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isProcessError } from '../errors.ts'
+import { isEnvironmentError } from '../errors.ts'
 import { crc32c, maskCrc } from './crc32c.ts'
 import { FieldError, FieldReader } from './fields.ts'
 import { rowsOfBatch } from './journals.ts'
@@ -23,7 +23,7 @@ const BATCH_HEADER_BYTES = 12
 const SUFFIX_BYTES = 8
 
 interface RowVersion {
-  readonly number: number
+  readonly sequence: number
   /** Undefined if the key was deleted. */
   readonly value: Buffer | undefined
 }
@@ -32,37 +32,37 @@ export interface SalvagedFiles {
   /** Values by key, decoded as latin1. The value is undefined for a key that is known to be deleted. */
   readonly rows: ReadonlyMap<string, Buffer | undefined>
   /** The number of corrupt blocks, records and files, as far as they can be counted. */
-  readonly lost: number
+  readonly corruptCount: number
 }
 
 /** Reads what is left of the database in `folder`. */
 export async function salvageFiles(folder: string): Promise<SalvagedFiles> {
   const newest = new Map<string, RowVersion>()
-  const put = (key: Buffer, number: number, value: Buffer | undefined): void => {
+  const put = (key: Buffer, sequence: number, value: Buffer | undefined): void => {
     const name = key.toString('latin1')
-    if ((newest.get(name)?.number ?? -1) < number) newest.set(name, { number, value })
+    if ((newest.get(name)?.sequence ?? -1) < sequence) newest.set(name, { sequence, value })
   }
-  let lost = 0
+  let corruptCount = 0
   for (const name of (await readdir(folder)).sort()) {
     const path = join(folder, name)
     try {
-      if (/^\d+\.(ldb|sst)$/.test(name)) lost += await salvageTable(path, put)
-      if (/^\d+\.log$/.test(name)) lost += salvageJournal(await readFile(path), put)
+      if (/^\d+\.(ldb|sst)$/.test(name)) corruptCount += await salvageTable(path, put)
+      if (/^\d+\.log$/.test(name)) corruptCount += salvageJournal(await readFile(path), put)
     } catch (error) {
-      if (isProcessError(error)) throw error
+      if (isEnvironmentError(error)) throw error
       // The file is unreadable.
-      lost += 1
+      corruptCount += 1
     }
   }
-  return { rows: new Map([...newest].map(([key, { value }]) => [key, value])), lost }
+  return { rows: new Map([...newest].map(([key, { value }]) => [key, value])), corruptCount }
 }
 
-type Put = (key: Buffer, number: number, value: Buffer | undefined) => void
+type Put = (key: Buffer, sequence: number, value: Buffer | undefined) => void
 
 async function salvageTable(path: string, put: Put): Promise<number> {
   const bytes = await readFile(path)
   const blocks = (await listedBlocks(path, bytes.length)) ?? [...scanBlocks(bytes)]
-  let lost = blocks.length === 0 ? 1 : 0
+  let corruptCount = blocks.length === 0 ? 1 : 0
   for (const { from, to } of blocks) {
     try {
       if (!hasValidCrc(bytes, from, to)) throw new FieldError('its sum is wrong')
@@ -70,10 +70,10 @@ async function salvageTable(path: string, put: Put): Promise<number> {
       readBlock(bytes[to - TRAILER_BYTES] === SNAPPY_COMPRESSED ? snappyDecompress(content) : content, put)
     } catch (error) {
       if (!(error instanceof FieldError)) throw error
-      lost += 1
+      corruptCount += 1
     }
   }
-  return lost
+  return corruptCount
 }
 
 /** The blocks in the table's index, or undefined if the index is damaged. */
@@ -126,19 +126,19 @@ function readBlock(block: Buffer, put: Put): void {
 }
 
 function salvageJournal(bytes: Buffer, put: Put): number {
-  let lost = 0
+  let corruptCount = 0
   for (let from: number | undefined = 0; from !== undefined; ) {
     const { records, damagedAt } = readLogFile(bytes, from)
     for (const batch of records) readBatch(batch, put)
     if (damagedAt === undefined) break
-    lost += 1
+    corruptCount += 1
     from = findNextRecord(bytes, damagedAt)
   }
-  return lost
+  return corruptCount
 }
 
 function readBatch(batch: Buffer, put: Put): void {
   if (batch.length < BATCH_HEADER_BYTES) return
-  let number = batch.readUInt32LE(0) + batch.readUInt32LE(4) * 2 ** 32
-  for (const row of rowsOfBatch(batch)) put(row.key, number++, row.type === 'put' ? row.value : undefined)
+  let sequence = batch.readUInt32LE(0) + batch.readUInt32LE(4) * 2 ** 32
+  for (const row of rowsOfBatch(batch)) put(row.key, sequence++, row.type === 'put' ? row.value : undefined)
 }

@@ -15,14 +15,14 @@ export interface ScanOptions {
 }
 
 /**
- * Reads all rows. Deletions are not passed to `take`.
+ * Reads all rows. Deletions are not passed to `visit`.
  *
  * @param runs The tables of each sorted run, in key order.
  * @throws FieldError if a table is corrupt; a system error if a table cannot be read.
  */
 export async function scanTables(
   runs: readonly (readonly TableFile[])[],
-  take: RowsVisitor,
+  visit: RowsVisitor,
   { newer = [], throttle }: ScanOptions = {},
 ): Promise<void> {
   const all = runs.map((tables) => new SortedRun(tables, throttle))
@@ -32,7 +32,7 @@ export async function scanTables(
     cursors.sort((a, b) => (isBefore(a, b) ? -1 : 1))
     const last = new LastKey()
     while (cursors.length > 0) {
-      takeRows(cursors, last, take)
+      visitRows(cursors, last, visit)
       const { run } = cursors[0] as MergeCursor
       if (run !== undefined && (await advance(run))) reinsertFirst(cursors)
       else cursors.shift()
@@ -43,11 +43,11 @@ export async function scanTables(
 }
 
 /**
- * Passes rows to `take` until the first cursor has no more loaded rows.
+ * Passes rows to `visit` until the first cursor has no more loaded rows.
  *
  * @param cursors Sorted by their next rows.
  */
-function takeRows(cursors: MergeCursor[], last: LastKey, take: RowsVisitor): void {
+function visitRows(cursors: MergeCursor[], last: LastKey, visit: RowsVisitor): void {
   for (;;) {
     const first = cursors[0] as MergeCursor
     const { rows, at } = first
@@ -55,7 +55,7 @@ function takeRows(cursors: MergeCursor[], last: LastKey, take: RowsVisitor): voi
     const isLive = rows.valueTo[at] !== DELETED && !last.equals(rows, at)
     first.at = isLive ? endOfBatch(first, cursors.at(1)) : at + 1
     last.set(rows, first.at - 1)
-    if (isLive) take(rows, at, first.at)
+    if (isLive) visit(rows, at, first.at)
     if (first.at === rows.count) {
       first.at = 0
       if (first.run?.nextBlock() !== true) return

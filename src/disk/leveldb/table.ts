@@ -53,15 +53,15 @@ export async function checkTable(path: string, size: number): Promise<string | u
 
 /** All blocks of a table in file order. Together they cover every byte before the footer. */
 export async function blocksOf(file: FileHandle, size: number): Promise<readonly BlockRange[]> {
-  const { data, others } = await readBlockLayout(file, size)
-  return [...data, ...others]
+  const { data, metaBlocks } = await readBlockLayout(file, size)
+  return [...data, ...metaBlocks]
 }
 
 /** The data blocks in key order, and the other blocks that follow them. */
 export async function readBlockLayout(
   file: FileHandle,
   size: number,
-): Promise<{ readonly data: readonly BlockRange[]; readonly others: readonly BlockRange[] }> {
+): Promise<{ readonly data: readonly BlockRange[]; readonly metaBlocks: readonly BlockRange[] }> {
   const end = size - FOOTER_BYTES
   const footer = await readRange(file, end, size)
   if (!footer.subarray(-MAGIC.length).equals(MAGIC)) throw new FieldError('it is no table')
@@ -79,7 +79,7 @@ export async function readBlockLayout(
   }
   // There may be one more block: a filter, which muster does not use.
   const rest = next === meta.from ? [] : [{ from: next, to: meta.from }]
-  return { data, others: [...rest, meta] }
+  return { data, metaBlocks: [...rest, meta] }
 }
 
 /** Reads a block handle: the offset, and the size without the trailer. */

@@ -53,7 +53,7 @@ export async function checkFiles(location: DbLocation, allowTornEnd: boolean): P
   const names = await namesIn(location)
   const manifests = names.filter((name) => MANIFEST.test(name))
   const current = await readCurrent(location, names)
-  const isNamed = current !== undefined && manifests.includes(current)
+  const hasCurrentManifest = current !== undefined && manifests.includes(current)
   if (
     !names.some((name) => TABLE.test(name)) &&
     (await areEmpty(
@@ -61,17 +61,18 @@ export async function checkFiles(location: DbLocation, allowTornEnd: boolean): P
       names.filter((name) => JOURNAL.test(name)),
     ))
   ) {
-    const isInitialized = isNamed && (await isManifestReadable(location, current))
+    const isInitialized = hasCurrentManifest && (await isManifestReadable(location, current))
     if (!isInitialized) return { isNew: true, repairs: names.includes(CURRENT) ? [{ kind: 'deleteCurrent' }] : [] }
   }
-  if (isNamed) return { isNew: false, repairs: await checkFrom(location, current, names, allowTornEnd) }
+  if (hasCurrentManifest)
+    return { isNew: false, repairs: await checkManifestAndFiles(location, current, names, allowTornEnd) }
 
   const candidates: (readonly DbRepair[])[] = []
   for (const manifest of manifests) {
     try {
       candidates.push([
         { kind: 'writeCurrent', manifest },
-        ...(await checkFrom(location, manifest, names, allowTornEnd)),
+        ...(await checkManifestAndFiles(location, manifest, names, allowTornEnd)),
       ])
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -89,15 +90,15 @@ export async function checkFiles(location: DbLocation, allowTornEnd: boolean): P
 /** The names of the files that a database needs, and of its obsolete tables and journals. */
 export async function filesOf(
   location: DbLocation,
-): Promise<{ readonly manifest: Manifest; readonly needed: readonly string[]; readonly others: readonly string[] }> {
+): Promise<{ readonly manifest: Manifest; readonly needed: readonly string[]; readonly obsolete: readonly string[] }> {
   const names = await namesIn(location)
   const current = await readCurrent(location, names)
   if (current === undefined) throw damagedError(location, CURRENT, 'it is missing, or names no file', ANY_KEY_LOST)
   const { manifest } = await readManifestFile(location, current)
   const journals = names.filter((name) => JOURNAL.test(name) && numberOf(name) >= manifest.logNumber)
   const needed = new Set([CURRENT, current, ...tablesOf(manifest, names).keys(), ...journals])
-  const others = names.filter((name) => (TABLE.test(name) || JOURNAL.test(name)) && !needed.has(name))
-  return { manifest, needed: [...needed], others }
+  const obsolete = names.filter((name) => (TABLE.test(name) || JOURNAL.test(name)) && !needed.has(name))
+  return { manifest, needed: [...needed], obsolete }
 }
 
 /** Groups the tables of a MANIFEST into sorted runs: one for each level 0 table, and one for each deeper level. */
@@ -108,10 +109,10 @@ export function runsOf(
 ): readonly (readonly TableFile[])[] {
   const files = [...tablesOf(manifest, names)].map(([name, size]) => {
     const { level, smallestKey } = manifest.positions.get(numberOf(name)) as TablePosition
-    return { path: pathOf(location, name), size, level, least: smallestKey }
+    return { path: pathOf(location, name), size, level, smallestKey }
   })
   // Smallest keys are distinct, except for versions of one key, of which the newest sorts first.
-  files.sort((a, b) => compareInternalKeys(a.least, b.least))
+  files.sort((a, b) => compareInternalKeys(a.smallestKey, b.smallestKey))
   return [...Map.groupBy(files, (file) => (file.level === 0 ? file : file.level)).values()]
 }
 
@@ -130,7 +131,7 @@ export async function readJournals(
 }
 
 /** Verifies one MANIFEST and all files that it refers to. */
-async function checkFrom(
+async function checkManifestAndFiles(
   location: DbLocation,
   name: string,
   names: readonly string[],

@@ -10,13 +10,13 @@ import type { IndexStep } from '../../replica/saving/index-steps.ts'
 import { commandOfChange } from '../../replica/start/force-new-cluster.ts'
 import { type Command, type KeyCommand, keyChangesOf } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
-import { isFencedOff } from '../../store/commands/fence.ts'
+import { isRejectedByFence } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { KeyWrites } from '../../store/writes/key-writes.ts'
 import type { SalvageableData } from './salvageable-data.ts'
 
-export interface ReplayResult {
+export interface SalvageReplayResult {
   /** The number of entries that were applied. */
   readonly writes: number
   /** Keys that intact entries wrote, but whose state may differ from what was acknowledged to clients. Sorted. */
@@ -24,19 +24,22 @@ export interface ReplayResult {
 }
 
 /** The store records no events for the replayed entries. */
-export function replay(store: StateMachine, { entries, steps, hasAllNodes, metadata }: SalvageableData): ReplayResult {
+export function replay(
+  store: StateMachine,
+  { entries, indexSteps, hasAllNodes, metadata }: SalvageableData,
+): SalvageReplayResult {
   const replayer = new Replayer(store, hasAllNodes)
   let writes = 0
   for (const entry of entries) {
     if (entry.index <= store.appliedIndex || (entry.kind !== EntryKind.noop && crc32(entry.data) !== entry.checksum))
       continue
-    const step = steps.get(entry.index)
-    replayer.skipTo(entry, step?.from ?? steps.get(entry.index - 1)?.to)
-    const isChange = entry.kind === EntryKind.membership
+    const indexStep = indexSteps.get(entry.index)
+    replayer.skipTo(entry, indexStep?.from ?? indexSteps.get(entry.index - 1)?.to)
+    const isMembershipChange = entry.kind === EntryKind.membership
     replayer.apply(
       entry,
-      isChange ? commandOfChange(entry, store, metadata.identity?.memberId) : commandOf(entry),
-      step,
+      isMembershipChange ? commandOfChange(entry, store, metadata.identity?.memberId) : commandOf(entry),
+      indexStep,
     )
     writes += 1
   }
@@ -68,35 +71,36 @@ class Replayer {
   /** @param storeIndex The store index before the entry, if it is known. */
   skipTo({ index }: Entry, storeIndex: number | undefined): void {
     const { tree, appliedIndex } = this.#store
-    const lost = index - appliedIndex - 1
-    if (lost > 0) this.#certain = new Set()
-    this.#isIndexKnown = storeIndex !== undefined || (this.#isIndexKnown && lost === 0)
+    const lostEntries = index - appliedIndex - 1
+    if (lostEntries > 0) this.#certain = new Set()
+    this.#isIndexKnown = storeIndex !== undefined || (this.#isIndexKnown && lostEntries === 0)
     // Assume that each lost entry consumed one index, as most do.
-    tree.resumeAt(storeIndex ?? tree.storeIndex + lost)
+    tree.resetIndex(storeIndex ?? tree.storeIndex + lostEntries)
   }
 
-  apply({ index, term, stampMs }: Entry, command: Command | undefined, step: IndexStep | undefined): void {
+  apply({ index, term, stampMs }: Entry, command: Command | undefined, indexStep: IndexStep | undefined): void {
     const store = this.#store
     const entry = { index, term: Math.max(term, store.appliedTerm), stampMs: Math.max(stampMs, store.clockMs) }
-    const wasRefused = step !== undefined && step.to === step.from && command?.kind !== 'raiseLevel'
+    const wasRefused = indexStep !== undefined && indexStep.to === indexStep.from && command?.kind !== 'raiseLevel'
     if (command === undefined || wasRefused) store.apply(entry, undefined)
-    else if (command.kind === 'auth' && step !== undefined)
+    else if (command.kind === 'auth' && indexStep !== undefined)
       store.apply(entry, { ...command, prevAuthIndex: store.auth.index })
     else if (command.kind !== 'expire' && keyChangesOf(command).length === 0) store.apply(entry, command)
     else {
       store.apply(entry, undefined)
-      if (command.kind === 'expire') this.#expire(command.term === term, step)
-      else if (step === undefined) this.#applyWithUnknownOutcome(command)
+      if (command.kind === 'expire') this.#expire(command.term === term, indexStep)
+      else if (indexStep === undefined) this.#applyWithUnknownOutcome(command)
       else for (const change of keyChangesOf(command)) this.#forceChange(change)
     }
-    if (step !== undefined) store.tree.resumeAt(step.to)
+    if (indexStep !== undefined) store.tree.resetIndex(indexStep.to)
   }
 
   /** A lost entry may have renewed a key that expires now. */
-  #expire(isSameTerm: boolean, step: IndexStep | undefined): void {
+  #expire(isSameTerm: boolean, indexStep: IndexStep | undefined): void {
     const keys: string[] = []
-    if (isSameTerm) this.#writes(keys).expire(undefined)
-    if (this.#certain === undefined || (step !== undefined && keys.length === step.to - step.from)) return
+    if (isSameTerm) this.#keyWrites(keys).expire(undefined)
+    if (this.#certain === undefined || (indexStep !== undefined && keys.length === indexStep.to - indexStep.from))
+      return
     this.#markDoubtful(keys.filter((key) => !this.#isCertain(key)))
   }
 
@@ -107,8 +111,8 @@ class Replayer {
     const before = tree.storeIndex
     const keys: string[] = []
     const tryChange = (command: KeyCommand): boolean => {
-      tree.resumeAt(before)
-      return this.#writes(keys).change(command).ok
+      tree.resetIndex(before)
+      return this.#keyWrites(keys).applyWrite(command).ok
     }
     const remove = (key: string): boolean => tryChange({ kind: 'delete', path: key, dir: true, recursive: true })
     if (!('value' in change)) remove(path)
@@ -118,27 +122,28 @@ class Replayer {
         this.doubtful.add(path)
       }
     } else if (!tryChange(change) && !(change.kind === 'compareAndSwap' && tryChange({ ...change, kind: 'update' }))) {
-      const obstacle = tree.walk(path).blocked ?? tree.find(path)
-      const isQueue = 'inOrder' in change && change.inOrder && obstacle?.dir === true
-      if (obstacle !== undefined && !isQueue) remove(obstacle.key)
+      const obstacle = tree.walk(path).blockingFile ?? tree.find(path)
+      const isInOrderDirectory = 'inOrder' in change && change.inOrder && obstacle?.dir === true
+      if (obstacle !== undefined && !isInOrderDirectory) remove(obstacle.key)
       tryChange({ dir: false, inOrder: false, ...change, kind: 'create' })
     }
-    tree.resumeAt(before + 1)
+    tree.resetIndex(before + 1)
     this.#markCertain(keys)
   }
 
   /** Evaluates the command's conditions against the salvaged state. */
   #applyWithUnknownOutcome(command: Command): void {
     const changes = keyChangesOf(command)
-    // The fence may fail only because a record is lost.
-    if (isFencedOff(this.#store, command)) return this.#markDoubtful(changes.map(({ path }) => path))
+    // The write's fence (the check that its author's rights are unchanged) may fail only because an auth record is lost.
+    if (isRejectedByFence(this.#store, command)) return this.#markDoubtful(changes.map(({ path }) => path))
     const conditions = command.kind === 'transaction' ? command.conditions : []
     const isCertain =
       changes.every((change) => this.#isPredictable(change)) &&
       conditions.every(({ path, unchangedSince }) => this.#isCertain(unchangedSince === undefined ? path : ''))
     const keys: string[] = []
-    const writes = this.#writes(keys)
-    const { ok } = command.kind === 'transaction' ? writes.transact(command) : writes.change(command as KeyCommand)
+    const writes = this.#keyWrites(keys)
+    const { ok } =
+      command.kind === 'transaction' ? writes.applyTransaction(command) : writes.applyWrite(command as KeyCommand)
     const paths = changes.map(({ path }) => path)
     if (isCertain && (ok || paths.every((path) => this.#isCertain(path)))) this.#markCertain(keys)
     else this.#markDoubtful([...paths, ...keys])
@@ -171,8 +176,8 @@ class Replayer {
   }
 
   /** @param changed Collects the changed keys. */
-  #writes(changed: string[]): KeyWrites {
-    const { tree, marks, clockMs, level } = this.#store
-    return new KeyWrites(tree, marks.counters, clockMs, level, ({ node }) => void changed.push(node.key))
+  #keyWrites(changed: string[]): KeyWrites {
+    const { tree, stateMeta: stateMetadata, clockMs, level } = this.#store
+    return new KeyWrites(tree, stateMetadata.counters, clockMs, level, ({ node }) => void changed.push(node.key))
   }
 }

@@ -30,21 +30,21 @@ export interface SalvageableData {
   readonly nodes: ReadonlyMap<string, Node | undefined>
   /** The nodes match the count and checksum that were saved with them. */
   readonly hasAllNodes: boolean
-  readonly marks: StateMetadata | undefined
+  readonly stateMetadata: StateMetadata | undefined
   /** Past events, in any order. */
   readonly events: readonly Event[]
   /** In order, possibly with gaps. */
   readonly entries: readonly Entry[]
   /** The store indexes that each entry consumed, by log index, including lost entries. May be empty for logs of format 3. */
-  readonly steps: ReadonlyMap<number, IndexStep>
+  readonly indexSteps: ReadonlyMap<number, IndexStep>
   readonly metadata: Pick<LogMetadata, 'identity' | 'hardState' | 'isRefounded'>
   /** The number of corrupt blocks, records and rows, as far as they can be counted. */
-  readonly lost: number
+  readonly corruptCount: number
 }
 
 export async function readSalvageableData(directory: string): Promise<SalvageableData> {
   const files = systemFiles(directory, STORE_FOLDER)
-  const { metadata, entries, steps, holes: gaps } = await readLog(files)
+  const { metadata, entries, indexSteps, gaps } = await readLog(files)
   const generations = generationsIn(await files.list(''))
   // Generations after the current one were still being staged.
   const generation = generations.find((one) => one === metadata.generation) ?? Math.min(...generations)
@@ -56,23 +56,23 @@ export async function readSalvageableData(directory: string): Promise<Salvageabl
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
   const deadlines = new Deadlines()
-  let head: CheckpointHeader | undefined
-  let lost = gaps + (found?.lost ?? 1)
+  let header: CheckpointHeader | undefined
+  let corruptCount = gaps + (found?.corruptCount ?? 1)
   for (const [name, stored] of found?.rows ?? []) {
     const key = Buffer.from(name, 'latin1')
     const value = stored && verifyRow(key, stored)
-    if (stored !== undefined && value === undefined) lost += 1
+    if (stored !== undefined && value === undefined) corruptCount += 1
     else if (key[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
     else if (value === undefined) continue
     else if (key[0] === Section.deadlines) deadlines.add(value)
-    else if (key[0] === Section.marks) head = JSON.parse(value.toString()) as CheckpointHeader
+    else if (key[0] === Section.stateMeta) header = JSON.parse(value.toString()) as CheckpointHeader
     else for (const event of (await history.read(JSON.parse(value.toString()) as StoredBlock)) ?? []) events.push(event)
   }
   for (const [path, node] of nodes) nodes.set(path, node && deadlines.applyTo(node))
-  const proof = new TreeChecksum()
-  for (const node of nodes.values()) if (node !== undefined) proof.add(node)
-  const hasAllNodes = head !== undefined && proof.equals(head.nodes)
-  return { nodes, hasAllNodes, marks: head?.marks, events, entries, steps, metadata, lost }
+  const treeChecksum = new TreeChecksum()
+  for (const node of nodes.values()) if (node !== undefined) treeChecksum.add(node)
+  const hasAllNodes = header !== undefined && treeChecksum.equals(header.nodes)
+  return { nodes, hasAllNodes, stateMetadata: header?.marks, events, entries, indexSteps, metadata, corruptCount }
 }
 
 /** Appends entries in the order in which they were written. They replace existing entries from their first index on. */
@@ -84,10 +84,10 @@ export function addEntries(entries: Entry[], more: readonly Entry[]): void {
 
 async function readLog(
   files: Files,
-): Promise<Pick<SalvageableData, 'entries' | 'steps'> & { metadata: LogMetadata; holes: number }> {
+): Promise<Pick<SalvageableData, 'entries' | 'indexSteps'> & { metadata: LogMetadata; gaps: number }> {
   let metadata: LogMetadata = {}
   const entries: Entry[] = []
-  const steps = new Map<number, IndexStep>()
+  const indexSteps = new Map<number, IndexStep>()
   let gaps = 0
   let next: number | undefined
   let firstSegment = 0
@@ -103,8 +103,8 @@ async function readLog(
     next = record.sequence + 1
     metadata = withChanges(metadata, record.metadata)
     addEntries(entries, record.entries)
-    for (const [index, step] of stepsIn(record.metadata.steps ?? [])) steps.set(index, step)
+    for (const [index, step] of stepsIn(record.metadata.steps ?? [])) indexSteps.set(index, step)
   }
-  const isTruncated = next === undefined || ((await files.readMark(WAL_FOLDER)) ?? 0) >= next
-  return { metadata, entries, steps, holes: gaps + Number(isTruncated) }
+  const isTruncated = next === undefined || ((await files.readSyncMark(WAL_FOLDER)) ?? 0) >= next
+  return { metadata, entries, indexSteps, gaps: gaps + Number(isTruncated) }
 }

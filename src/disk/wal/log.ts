@@ -12,7 +12,7 @@ import type { AppendFile, ByteRange, Files, SyncMarkFile, Throttle } from '../fi
 import { ENTRY_HEADER_BYTES } from './entries.ts'
 import { encodeRecord, readSegment, type SegmentName, segmentPath, segmentsIn, WAL_FOLDER } from './record.ts'
 import { findGap, type RecoveredLog, type WalSegment, withChanges } from './recover.ts'
-import { MARK_FILE } from './sync-mark.ts'
+import { SYNC_MARK_FILE } from './sync-mark.ts'
 
 /** Shorter values are copied into the history, because looking them up in the log would cost more. */
 export const REFERENCED_BYTES_MIN = 512
@@ -45,7 +45,7 @@ export class WriteAheadLog {
   /** Metadata changes that will be written with the next synced record. */
   #pendingMetadata: LogMetadataChanges | undefined
   #sequence: number
-  #mark: SyncMarkFile | undefined
+  #syncMark: SyncMarkFile | undefined
   #tail: AppendFile | undefined
   #isRotationRequested = false
   /** Settles when all writes so far have settled. It stays rejected once a write has failed, so that nothing is written after a gap. */
@@ -81,19 +81,19 @@ export class WriteAheadLog {
   async resume(): Promise<void> {
     const { files } = this.#parts
     const last = this.#segments.at(-1)
-    this.#mark = await files.openMark(WAL_FOLDER)
+    this.#syncMark = await files.openSyncMark(WAL_FOLDER)
     if (last !== undefined) this.#tail = await files.openToAppend(segmentPath(last), last.length)
   }
 
   /** See `Disk.write`. */
-  write({ metadata, entries = [], startsAnew = false }: LogWrite, sync: boolean): Promise<void> {
+  write({ metadata, entries = [], discardsEarlierEntries = false }: LogWrite, sync: boolean): Promise<void> {
     if (Object.keys(metadata).length > 0) {
       this.#metadata = withChanges(this.#metadata, metadata)
       this.#pendingMetadata = { ...this.#pendingMetadata, ...metadata }
     }
     if (!sync) return DONE
     if (this.#pendingMetadata === undefined && entries.length === 0) return this.#written
-    const write = { metadata: this.#pendingMetadata ?? {}, entries, startsAnew }
+    const write = { metadata: this.#pendingMetadata ?? {}, entries, discardsEarlierEntries }
     const fullMetadata = this.#metadata
     this.#pendingMetadata = undefined
     this.#writesInFlight += 1
@@ -106,7 +106,7 @@ export class WriteAheadLog {
     return this.#written
   }
 
-  /** Makes the next record start a new segment, and recreates the sync mark if it was deleted. */
+  /** Makes the next record start a new segment, and recreates the sync mark (the file that counts the synced records) if it was deleted. */
   rotate(): void {
     this.#isRotationRequested = true
   }
@@ -138,28 +138,32 @@ export class WriteAheadLog {
       }
       await throttle(length)
     }
-    const isMarked = (await files.readMark(WAL_FOLDER)) !== undefined
-    return isMarked ? undefined : damage(`${WAL_FOLDER}/${MARK_FILE}`, 'it is missing or damaged')
+    const hasSyncMark = (await files.readSyncMark(WAL_FOLDER)) !== undefined
+    return hasSyncMark ? undefined : damage(`${WAL_FOLDER}/${SYNC_MARK_FILE}`, 'it is missing or damaged')
   }
 
   /** Writes the pending metadata, and closes the files. */
   async close(): Promise<void> {
     try {
-      if (this.#mark !== undefined) await this.write({ metadata: {} }, true)
+      if (this.#syncMark !== undefined) await this.write({ metadata: {} }, true)
     } finally {
-      await Promise.all([this.#tail?.close(), this.#mark?.close()])
+      await Promise.all([this.#tail?.close(), this.#syncMark?.close()])
     }
   }
 
-  async #writeRecord({ metadata, entries, startsAnew }: Required<LogWrite>, fullMetadata: LogMetadata): Promise<void> {
+  async #writeRecord(
+    { metadata, entries, discardsEarlierEntries }: Required<LogWrite>,
+    fullMetadata: LogMetadata,
+  ): Promise<void> {
     const beganMs = performance.now()
     const length = this.#segments.at(-1)?.length
-    const isFull = length === undefined || length >= this.#parts.segmentBytes || (startsAnew && length > 0)
+    const isFull = length === undefined || length >= this.#parts.segmentBytes || (discardsEarlierEntries && length > 0)
     if (isFull || this.#isRotationRequested) await this.#beginSegment()
     const segment = this.#segments.at(-1) as LiveSegment
     const position = segment.length
     const start = fullMetadata.logStart?.index ?? 0
-    const first = (startsAnew ? undefined : this.#segments.find(({ indexMax }) => indexMax > start)) ?? segment
+    const first =
+      (discardsEarlierEntries ? undefined : this.#segments.find(({ indexMax }) => indexMax > start)) ?? segment
     const sequence = this.#sequence + 1
     const record = { sequence, firstSegment: first.number, metadata: position === 0 ? fullMetadata : metadata, entries }
     const { bytes, entriesAt } = encodeRecord(record, segment.salt, position, this.#scratch)
@@ -171,19 +175,19 @@ export class WriteAheadLog {
     segment.length += bytes.length
     this.#indexEntries(segment, entries, position + entriesAt)
     if (first !== this.#segments[0]) this.#segments = this.#segments.slice(this.#segments.indexOf(first))
-    this.#mark?.record(sequence, performance.now() - beganMs)
+    this.#syncMark?.record(sequence, performance.now() - beganMs)
     // Sync the mark so that the loss of a whole segment is detected even after a power cut.
-    if (position === 0) this.#mark?.sync()
+    if (position === 0) this.#syncMark?.sync()
   }
 
   async #beginSegment(): Promise<void> {
     const { files, salt } = this.#parts
     if (this.#isRotationRequested) {
       this.#isRotationRequested = false
-      const old = this.#mark
-      this.#mark = undefined
+      const old = this.#syncMark
+      this.#syncMark = undefined
       await old?.close()
-      this.#mark = await files.openMark(WAL_FOLDER)
+      this.#syncMark = await files.openSyncMark(WAL_FOLDER)
     }
     const last = this.#segments.at(-1)
     // Recovery tolerates at most one empty segment at the end.

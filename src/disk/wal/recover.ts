@@ -2,7 +2,8 @@
  * Recovers the log at startup: determines its valid entries and metadata, and distinguishes a torn tail from damage. Modifies nothing.
  *
  * Each record was synced before the next began, so a power cut can tear only the last. An incomplete record is therefore damage if the sync
- * mark counts it, or if the header of a later record exists. `../saved-state.ts` decides whether entries before a gap are still needed.
+ * mark (a separate file with the number of synced records) counts it, or if the header of a later record exists. `../saved-state.ts`
+ * decides whether entries before a gap are still needed.
  */
 import type { Entry, Index } from '../../raft/types.ts'
 import type { LogMetadata, LogMetadataChanges } from '../../replica/disk.ts'
@@ -10,7 +11,7 @@ import type { Damage } from '../../store/errors.ts'
 import { LAST_WRITES_LOST } from '../errors.ts'
 import type { Files } from '../files.ts'
 import { readSegment, type SegmentContents, type SegmentName, segmentPath, segmentsIn, WAL_FOLDER } from './record.ts'
-import { MARK_FILE } from './sync-mark.ts'
+import { SYNC_MARK_FILE } from './sync-mark.ts'
 
 /** A segment that the log needs. */
 export interface WalSegment extends SegmentName {
@@ -38,11 +39,11 @@ export const NO_LOG: RecoveredLog = { metadata: {}, entries: [], segments: [], s
 
 /** @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_DIR_UNUSABLE. */
 export async function recoverLog(files: Files): Promise<RecoveredLog> {
-  const damaged = (file: string, what: string): Error => files.damaged({ file, what, missing: LAST_WRITES_LOST })
-  const markCount = await files.readMark(WAL_FOLDER)
-  if (markCount === undefined) {
+  const damaged = (file: string, what: string): Error => files.damageError({ file, what, missing: LAST_WRITES_LOST })
+  const syncMarkCount = await files.readSyncMark(WAL_FOLDER)
+  if (syncMarkCount === undefined) {
     const what = 'it is missing or damaged, so nobody can tell whether the last writes are there'
-    throw damaged(`${WAL_FOLDER}/${MARK_FILE}`, what)
+    throw damaged(`${WAL_FOLDER}/${SYNC_MARK_FILE}`, what)
   }
   const names = segmentsIn(await files.list(WAL_FOLDER))
   const read: ParsedSegment[] = []
@@ -56,10 +57,10 @@ export async function recoverLog(files: Files): Promise<RecoveredLog> {
   if (tail?.records.length === 0) tail = await readNext()
   const last = tail?.records.at(-1)
   const sequence = last?.sequence ?? 0
-  const known = Math.max(markCount, ...read.map(({ sequenceMax }) => sequenceMax - 1))
-  if (known > sequence) {
+  const syncedSequence = Math.max(syncMarkCount, ...read.map(({ sequenceMax }) => sequenceMax - 1))
+  if (syncedSequence > sequence) {
     const newest = read.at(-1)
-    const what = `it ends with record ${sequence}, and record ${known} was on the disk`
+    const what = `it ends with record ${sequence}, and record ${syncedSequence} was on the disk`
     throw damaged(newest === undefined ? WAL_FOLDER : segmentPath(newest), what)
   }
   if (tail !== undefined) {

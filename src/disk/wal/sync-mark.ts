@@ -16,7 +16,7 @@ import { syncFolder } from '../../platform/sync-folder.ts'
 import { CRC32, crc } from '../crc.ts'
 import type { SyncMarkFile } from '../files.ts'
 
-export const MARK_FILE = 'SYNCED'
+export const SYNC_MARK_FILE = 'SYNCED'
 const SECTOR_BYTES = 512
 const COUNT_BYTES = 8
 const SLOT_BYTES = COUNT_BYTES + 4
@@ -27,15 +27,15 @@ const SLOT_BYTES = COUNT_BYTES + 4
 const QUICK_SYNC_MS_MAX = 2
 
 /** The content of the file. */
-export interface MarkValue {
+export interface SyncMarkValue {
   readonly count: number
   /** The slot that holds the count: 0 or 1. */
   readonly slot: number
 }
 
 /** Reads the mark in `folder`. Returns undefined if it is missing or both slots are corrupt. */
-export async function readMark(folder: string): Promise<MarkValue | undefined> {
-  const bytes = await readFile(join(folder, MARK_FILE)).catch((error: NodeJS.ErrnoException) => {
+export async function readSyncMark(folder: string): Promise<SyncMarkValue | undefined> {
+  const bytes = await readFile(join(folder, SYNC_MARK_FILE)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0)
     throw error
   })
@@ -61,13 +61,13 @@ export class SyncMark implements SyncMarkFile {
   readonly #file: number
   readonly #bytes = Buffer.alloc(SLOT_BYTES)
   /** The count and slot that were written last, or are being written. */
-  #current: MarkValue
+  #current: SyncMarkValue
   #latest: number
   #isWriting = false
   #syncing: Promise<unknown> = Promise.resolve()
   #writing: Promise<void> = Promise.resolve()
 
-  private constructor(file: number, mark: MarkValue) {
+  private constructor(file: number, mark: SyncMarkValue) {
     this.#file = file
     this.#current = mark
     this.#latest = mark.count
@@ -75,8 +75,8 @@ export class SyncMark implements SyncMarkFile {
 
   /** Opens the mark in `folder`. If there is no valid mark, a new file is created durably. */
   static async open(folder: string): Promise<SyncMark> {
-    const mark = await readMark(folder)
-    const path = join(folder, MARK_FILE)
+    const mark = await readSyncMark(folder)
+    const path = join(folder, SYNC_MARK_FILE)
     if (mark === undefined) {
       const bytes = Buffer.alloc(2 * SECTOR_BYTES)
       putCount(bytes, 0, 0)

@@ -45,22 +45,22 @@ export class Audit {
   }
 
   /** @param isConfirmed False if the cluster did not respond, so that the action may or may not have happened. */
-  action(caller: Caller, audit: string, fields: AuditFields = {}, isConfirmed = true): void {
+  recordAction(caller: Caller, audit: string, fields: AuditFields = {}, isConfirmed = true): void {
     this.#beginWindow()
     this.#actions += 1
     if (this.#actions > AUDIT_LIMITS.actionsMax) return
-    const who = { by: caller.author, token: caller.token?.id, address: caller.address }
+    const actor = { by: caller.author, token: caller.token?.id, address: caller.address }
     const outcome = isConfirmed ? 'done' : 'unconfirmed'
-    this.#log.info(truncateFields({ audit, ...who, ...fields, outcome }), `audit: ${audit}`)
+    this.#log.info(truncateFields({ audit, ...actor, ...fields, outcome }), `audit: ${audit}`)
   }
 
-  changes(caller: Caller, changes: readonly AccessChangeJson[], isConfirmed: boolean): void {
-    for (const { kind, action, name, gains, losses } of changes) {
-      this.action(caller, `${kind}.${action}`, { name, gains, losses }, isConfirmed)
+  recordChanges(caller: Caller, recordChanges: readonly AccessChangeJson[], isConfirmed: boolean): void {
+    for (const { kind, action, name, gains, losses } of recordChanges) {
+      this.recordAction(caller, `${kind}.${action}`, { name, gains, losses }, isConfirmed)
     }
   }
 
-  failedLogin(login: FailedLogin): void {
+  recordFailedLogin(login: FailedLogin): void {
     this.#beginWindow()
     this.failedLogins += 1
     const key = JSON.stringify(login)

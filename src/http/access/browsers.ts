@@ -1,7 +1,7 @@
 /**
  * Detects whether a request comes from a web browser, for `host-whitelist.ts`.
  *
- * No single header is enough: a page that reads from its own origin without TLS sends neither `StateOrigin` nor `Sec-Fetch-Site`, and Firefox
+ * No single header is enough: a page that reads from its own origin without TLS sends neither `Origin` nor `Sec-Fetch-Site`, and Firefox
  * lets it set `User-Agent`.
  */
 import type { IncomingHttpHeaders } from 'node:http'

@@ -21,12 +21,12 @@ import { verifiedCommonName } from './client-certificate.ts'
 export type Access = 'reader' | 'writer' | 'user' | Privilege | 'root'
 
 /**
- * - `unchecked`: authentication is disabled.
+ * - `authDisabled`: authentication is disabled.
  * - `wrong`: the credentials are invalid.
  * - `busy`: the credentials were not checked, because the queue of logins is full.
  * - `unconfirmed`: the caller would be denied, but by auth records that may be out of date.
  */
-export type CallerIdentity = User | 'guest' | 'unchecked' | 'wrong' | 'busy' | 'unconfirmed'
+export type CallerIdentity = User | 'guest' | 'authDisabled' | 'wrong' | 'busy' | 'unconfirmed'
 
 /** The credentials of a request. */
 export interface RequestCredentials {
@@ -42,7 +42,7 @@ export class Caller implements RequestCredentials {
   /** Whether the request has `X-Muster-Login: explain`, which our client sends. Other requests are denied exactly as in etcd. */
   wantsDenialReason = false
   /** The reason why the token was rejected. */
-  tokenFault: string | undefined
+  tokenError: string | undefined
   readonly socket: Socket
   readonly authorization: string
   /** The index of the auth records that identified the caller. */
@@ -79,7 +79,10 @@ export class Caller implements RequestCredentials {
     return this.user?.user ?? verifiedCommonName(this.socket) ?? clientOf(this.socket)
   }
 
-  /** The fence for the caller's writes. Read it only while the auth records are still at `authIndex`. */
+  /**
+   * The fence for the caller's writes: it names the auth records that authorize them, so that the store refuses a write if one has changed.
+   * Read it only while the auth records are still at `authIndex`.
+   */
   get fence(): Fence {
     this.#fence ??= fenceOf(this.#records, this.user, this.token)
     return this.#fence
@@ -91,18 +94,18 @@ export class Caller implements RequestCredentials {
     return this
   }
 
-  may(question: KeyAccessRequest): boolean {
+  may(request: KeyAccessRequest): boolean {
     const { identity } = this
-    if (identity === 'guest') return guestMayAccess(this.#records, question)
-    if (typeof identity === 'string') return identity === 'unchecked'
-    return userMayAccess(this.#records, identity, question) || this.#mayWholeDirectory(identity, question)
+    if (identity === 'guest') return guestMayAccess(this.#records, request)
+    if (typeof identity === 'string') return identity === 'authDisabled'
+    return userMayAccess(this.#records, identity, request) || this.#mayAccessWholeDirectory(identity, request)
   }
 
   /**
    * Permissions on both `/app` and `/app/*` cover a recursive request for `/app`. etcd denies that request but allows the same one for
    * `/app/`, so this grants nothing new. Clients that may be etcd clients still get etcd's behavior.
    */
-  #mayWholeDirectory(user: User, { key, write, recursive }: KeyAccessRequest): boolean {
+  #mayAccessWholeDirectory(user: User, { key, write, recursive }: KeyAccessRequest): boolean {
     if (!recursive || (this.token === undefined && !this.wantsDenialReason)) return false
     const may = (path: string, isRecursive: boolean): boolean =>
       userMayAccess(this.#records, user, { key: path, write, recursive: isRecursive })
@@ -110,15 +113,15 @@ export class Caller implements RequestCredentials {
   }
 
   /** Returns the error to respond with, or undefined if the caller has this access level. */
-  rejection(access: Access): Rejection | AccessUnconfirmed | undefined {
+  rejectionFor(access: Access): Rejection | AccessUnconfirmed | undefined {
     if (this.identity === 'unconfirmed') return new AccessUnconfirmed()
     if (this.identity === 'busy') return new Rejection('passwordsWaitingMax')
-    return this.identity === 'unchecked' || (this.identity !== 'wrong' && this.#has(access))
+    return this.identity === 'authDisabled' || (this.identity !== 'wrong' && this.#hasAccess(access))
       ? undefined
       : new Rejection('unauthorized')
   }
 
-  #has(access: Access): boolean {
+  #hasAccess(access: Access): boolean {
     const { user } = this
     if (access === 'writer') return mayWriteAnything(this.#records, user)
     if (access === 'reader' || user === undefined) return access === 'reader'

@@ -6,7 +6,7 @@
  */
 import type { MemberPort } from '../ports.ts'
 
-type CatchUpMember = Pick<MemberPort, 'healthy' | 'freshness'>
+type CatchUpMember = Pick<MemberPort, 'checkLeader' | 'freshness'>
 
 export class AuthCatchUp {
   readonly #member: CatchUpMember
@@ -22,7 +22,7 @@ export class AuthCatchUp {
     if (this.#member.freshness.isStale) return Promise.resolve(false)
     this.#next ??= this.#last.then(() => {
       this.#next = undefined
-      return new Promise<boolean>((done) => this.#member.healthy(done))
+      return new Promise<boolean>((done) => this.#member.checkLeader(done))
     })
     this.#last = this.#next
     return this.#next

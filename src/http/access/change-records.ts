@@ -27,9 +27,9 @@ export async function changeAuthRecords(
   const { guard, audit } = context
   let isAuthorized = true
   let changes: readonly AccessChangeJson[] = []
-  const decide = (made: string): AuthDecision => {
+  const decide = (passwordHash: string): AuthDecision => {
     isAuthorized = request.permit.isValid()
-    const decision = isAuthorized ? change.decide(made) : refuse(401, 'Insufficient credentials')
+    const decision = isAuthorized ? change.decide(passwordHash) : refuse(401, 'Insufficient credentials')
     changes = decision.kind === 'change' ? differencesOf(guard.records, decision.puts) : []
     return decision
   }
@@ -39,7 +39,7 @@ export async function changeAuthRecords(
     return changeAuthRecords(context, request, change)
   }
   if (result === 'busy') throw new Rejection('passwordsWaitingMax')
-  if (result === 'failed' || result.kind === 'change') audit.changes(request.caller, changes, result !== 'failed')
+  if (result === 'failed' || result.kind === 'change') audit.recordChanges(request.caller, changes, result !== 'failed')
   return result
 }
 

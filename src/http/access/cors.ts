@@ -7,30 +7,30 @@ import type { IncomingMessage } from 'node:http'
 export type CorsOption = '*' | readonly string[] | undefined
 
 /** Headers as a flat array: name, value, name, value. */
-export type HeaderPairs = readonly string[]
+export type HeaderList = readonly string[]
 
-const NONE: HeaderPairs = []
+const NO_HEADERS: HeaderList = []
 
 /** Looks up the CORS headers for each response. */
 export class Cors {
-  readonly #always: HeaderPairs | undefined
-  readonly #byOrigin = new Map<string, HeaderPairs>()
+  readonly #forAllOrigins: HeaderList | undefined
+  readonly #byOrigin = new Map<string, HeaderList>()
 
   constructor(option: CorsOption) {
-    if (option === undefined || option.length === 0) this.#always = NONE
-    else if (option === '*' || option.includes('*')) this.#always = pairsFor('*')
-    else for (const origin of option) this.#byOrigin.set(origin, pairsFor(origin))
+    if (option === undefined || option.length === 0) this.#forAllOrigins = NO_HEADERS
+    else if (option === '*' || option.includes('*')) this.#forAllOrigins = corsHeaders('*')
+    else for (const origin of option) this.#byOrigin.set(origin, corsHeaders(origin))
   }
 
   /** Returns the CORS headers for a request, or an empty array if its origin is not allowed. */
-  pairs(request: IncomingMessage): HeaderPairs {
-    if (this.#always !== undefined) return this.#always
+  headersFor(request: IncomingMessage): HeaderList {
+    if (this.#forAllOrigins !== undefined) return this.#forAllOrigins
     const origin = request.headers.origin
-    return (origin === undefined ? undefined : this.#byOrigin.get(origin)) ?? NONE
+    return (origin === undefined ? undefined : this.#byOrigin.get(origin)) ?? NO_HEADERS
   }
 }
 
-function pairsFor(origin: string): HeaderPairs {
+function corsHeaders(origin: string): HeaderList {
   return [
     'Access-Control-Allow-Headers',
     'accept, content-type, authorization',

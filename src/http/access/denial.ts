@@ -7,7 +7,7 @@ import type { Access, Caller } from './caller.ts'
 const DENIAL_CHARS_MAX = 250
 
 /** Signals that nothing was done, and that another member may accept the request. */
-export const UNCONFIRMED_PAIRS = ['X-Muster-Login', 'unconfirmed'] as const
+export const UNCONFIRMED_HEADERS = ['X-Muster-Login', 'unconfirmed'] as const
 
 const REQUIREMENT_TEXTS: Readonly<Record<Access, string>> = {
   reader: 'read permission',
@@ -25,9 +25,9 @@ const REQUIREMENT_TEXTS: Readonly<Record<Access, string>> = {
  *
  * @param required Must name only keys from the request itself, so that the caller learns of no other key.
  */
-export function denialPairs(caller: Caller, required?: KeyAccessRequest | Access): string[] {
-  const { identity, wantsDenialReason, token, tokenFault } = caller
-  if (identity === 'guest' || !(wantsDenialReason || token || tokenFault)) return []
+export function denialHeaders(caller: Caller, required?: KeyAccessRequest | Access): string[] {
+  const { identity, wantsDenialReason, token, tokenError } = caller
+  if (identity === 'guest' || !(wantsDenialReason || token || tokenError)) return []
   const loginHeader = wantsDenialReason ? ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted'] : []
   const cause = causeOf(caller, required)?.slice(0, DENIAL_CHARS_MAX).toWellFormed()
   return cause === undefined
@@ -35,8 +35,8 @@ export function denialPairs(caller: Caller, required?: KeyAccessRequest | Access
     : [...loginHeader, 'X-Muster-Denial', cause.replace(/[^ -$&-~]+/g, encodeURIComponent)]
 }
 
-function causeOf({ user, tokenFault }: Caller, required: KeyAccessRequest | Access | undefined): string | undefined {
-  if (user === undefined) return tokenFault ?? 'the user or the password is wrong'
+function causeOf({ user, tokenError }: Caller, required: KeyAccessRequest | Access | undefined): string | undefined {
+  if (user === undefined) return tokenError ?? 'the user or the password is wrong'
   if (typeof required !== 'object') return required && `the user ${user.user} needs ${REQUIREMENT_TEXTS[required]}`
   const { key, write, recursive } = required
   return `the user ${user.user} needs ${REQUIREMENT_TEXTS[write ? 'writer' : 'reader']} on ${key || '/'}${recursive ? ' and all below it' : ''}`

@@ -7,7 +7,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyRequest } from 'fastify'
-import { Administration } from '../../auth/administration.ts'
+import { AuthAdministration } from '../../auth/administration.ts'
 import { parseBasic } from '../../auth/basic.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
@@ -23,15 +23,15 @@ import { verifiedCommonName } from './client-certificate.ts'
 import { Permit, type PermitDependencies } from './permit.ts'
 import { StreamAuthorizer } from './stream-authorizer.ts'
 
-const TOKEN_FAULTS = {
+const TOKEN_ERRORS = {
   unknown: 'is unknown: it was revoked, is newer than a restored backup, or is for another cluster',
   expired: 'has expired',
   'of another user': 'belongs to another user',
 } as const
 
 export interface GuardOptions {
-  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'freshness'> & ConsensusPort
-  readonly audit: Pick<Audit, 'failedLogin'>
+  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'checkLeader' | 'freshness'> & ConsensusPort
+  readonly audit: Pick<Audit, 'recordFailedLogin'>
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
   readonly limits: HttpLimits
@@ -41,12 +41,12 @@ export interface GuardOptions {
 /** Authenticates and authorizes the requests of one member. */
 export class Guard {
   readonly records: AuthRecords
-  readonly administration: Administration
+  readonly administration: AuthAdministration
   readonly logins: Logins
   readonly streams = new StreamAuthorizer()
   readonly #options: GuardOptions
   readonly #catchUp: AuthCatchUp
-  readonly #permitParts: PermitDependencies
+  readonly #permitDeps: PermitDependencies
   /** The last token-authenticated caller on each connection. It saves hashing the token for each request. */
   readonly #lastTokens = new WeakMap<Socket, Caller>()
 
@@ -55,9 +55,9 @@ export class Guard {
     this.#options = options
     this.#catchUp = new AuthCatchUp(member)
     this.records = new AuthRecords(() => member.store.auth)
-    this.administration = new Administration(this.records, member)
+    this.administration = new AuthAdministration(this.records, member)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
-    this.#permitParts = {
+    this.#permitDeps = {
       consensus: member,
       refresh: (caller) => this.#refresh(caller),
       // A waiting request holds a slot of a limit, so it needs its callback even after the client has disconnected.
@@ -65,7 +65,7 @@ export class Guard {
         this.#authenticate(
           caller,
           () => false,
-          (now) => done(now.inherit(caller)),
+          (current) => done(current.inherit(caller)),
         ),
     }
   }
@@ -78,18 +78,18 @@ export class Guard {
   /** Returns undefined if the credentials have to be checked asynchronously. */
   identifySync(credentials: RequestCredentials): Caller | undefined {
     const { socket, authorization } = credentials
-    if (!this.enabled) return new Caller('unchecked', credentials, this.records)
+    if (!this.enabled) return new Caller('authDisabled', credentials, this.records)
     if (authorization === '') return this.#createCaller(this.#userOfCertificate(socket) ?? 'guest', credentials)
     const last = this.#lastTokens.get(socket)
     if (last?.authIndex === this.records.index && last.authorization === authorization) return this.#unlessExpired(last)
-    const claim = parseTokenHeader(authorization)
-    if (claim !== undefined) {
-      const caller = this.#byToken(claim, credentials)
+    const presented = parseTokenHeader(authorization)
+    if (presented !== undefined) {
+      const caller = this.#identifyByToken(presented, credentials)
       if (typeof caller === 'string') return undefined
       this.#lastTokens.set(socket, caller)
       return caller
     }
-    const user = this.logins.cached(authorization)
+    const user = this.logins.cachedUser(authorization)
     return user && this.#createCaller(user, credentials)
   }
 
@@ -98,9 +98,9 @@ export class Guard {
     this.#authenticate({ socket, authorization }, () => socket.destroyed, done)
   }
 
-  /** Creates the permit for one request, with no checks yet. */
-  permit(caller: Caller): Permit {
-    return new Permit(this.#permitParts, caller)
+  /** Creates the permit for one request, which records the permission checks that the request passes. */
+  createPermit(caller: Caller): Permit {
+    return new Permit(this.#permitDeps, caller)
   }
 
   /** Catches up with the leader. Resolves to whether this member has every auth change that was acknowledged before the call. */
@@ -124,9 +124,10 @@ export class Guard {
    * @throws AccessUnconfirmed or Rejection
    */
   async admitAfterCatchUp(request: FastifyRequest): Promise<void> {
-    const permit = this.permit(await this.reidentifyAfterCatchUp(request.permit.caller))
+    const permit = this.createPermit(await this.reidentifyAfterCatchUp(request.permit.caller))
     request.permit = permit
-    if (!permit.require((caller) => caller.rejection('reader') === undefined)) throw permit.caller.rejection('reader')
+    if (!permit.require((caller) => caller.rejectionFor('reader') === undefined))
+      throw permit.caller.rejectionFor('reader')
   }
 
   /** Whether the request has no credentials that could identify a user, whichever users exist. */
@@ -142,54 +143,54 @@ export class Guard {
   /** Never hashes a password. A caller that would need hashing counts as `wrong`. */
   #identifyAgain(caller: Caller): Caller {
     const { identity, token, user, authorization } = caller
-    const as = (now: CallerIdentity): Caller => new Caller(now, caller, this.records)
-    if (!this.enabled) return as('unchecked')
-    if (identity === 'busy' || identity === 'unconfirmed' || identity === 'wrong') return as(identity)
-    if (user === undefined || authorization === '') return this.identifySync(caller) ?? as('wrong')
+    const callerAs = (current: CallerIdentity): Caller => new Caller(current, caller, this.records)
+    if (!this.enabled) return callerAs('authDisabled')
+    if (identity === 'busy' || identity === 'unconfirmed' || identity === 'wrong') return callerAs(identity)
+    if (user === undefined || authorization === '') return this.identifySync(caller) ?? callerAs('wrong')
     if (token !== undefined) {
-      const found = this.#byToken(token, caller)
-      return typeof found === 'string' ? as('wrong') : found
+      const found = this.#identifyByToken(token, caller)
+      return typeof found === 'string' ? callerAs('wrong') : found
     }
-    const now = this.records.user(user.user)
-    return as(now?.hash === user.hash ? now : 'wrong')
+    const current = this.records.user(user.user)
+    return callerAs(current?.hash === user.hash ? current : 'wrong')
   }
 
-  #authenticate(credentials: RequestCredentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+  #authenticate(credentials: RequestCredentials, isDisconnected: () => boolean, done: (caller: Caller) => void): void {
     const known = this.identifySync(credentials)
     if (known !== undefined) return done(known)
-    const claim = parseTokenHeader(credentials.authorization)
-    if (claim === undefined) this.#checkPassword(credentials, isGone, done)
-    else this.#checkToken(claim, credentials, isGone, done)
+    const presented = parseTokenHeader(credentials.authorization)
+    if (presented === undefined) this.#checkPassword(credentials, isDisconnected, done)
+    else this.#checkToken(presented, credentials, isDisconnected, done)
   }
 
   #checkToken(
-    claim: PresentedToken,
+    presented: PresentedToken,
     credentials: RequestCredentials,
-    isGone: () => boolean,
+    isDisconnected: () => boolean,
     done: (caller: Caller) => void,
   ): void {
     const { audit } = this.#options
     const address = credentials.socket.remoteAddress ?? ''
     const decide = (isConfirmed: boolean): void => {
-      const found = this.#byToken(claim, credentials)
+      const found = this.#identifyByToken(presented, credentials)
       if (typeof found !== 'string') return done(found)
-      audit.failedLogin({
+      audit.recordFailedLogin({
         address,
         reason: `token ${found}`,
-        token: claim.id,
-        user: this.records.token(claim.id)?.user,
+        token: presented.id,
+        user: this.records.token(presented.id)?.user,
       })
       const caller = new Caller(isConfirmed ? 'wrong' : 'unconfirmed', credentials, this.records)
-      caller.tokenFault = `the token ${claim.id} ${TOKEN_FAULTS[found]}`
+      caller.tokenError = `the token ${presented.id} ${TOKEN_ERRORS[found]}`
       done(caller)
     }
     // The token may have just been created through another member, so catch up before rejecting it.
-    if (this.records.token(claim.id) === undefined)
-      void this.#catchUp.confirm().then((isConfirmed) => isGone() || decide(isConfirmed))
+    if (this.records.token(presented.id) === undefined)
+      void this.#catchUp.confirm().then((isConfirmed) => isDisconnected() || decide(isConfirmed))
     else decide(true)
   }
 
-  #checkPassword(credentials: RequestCredentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+  #checkPassword(credentials: RequestCredentials, isDisconnected: () => boolean, done: (caller: Caller) => void): void {
     const { socket, authorization: header } = credentials
     const { audit, clients } = this.#options
     const address = socket.remoteAddress ?? ''
@@ -198,18 +199,18 @@ export class Guard {
       // Log unconfirmed failures too: passwords can also be guessed at a partitioned member.
       if (login === 'wrong' || login === 'unconfirmed') {
         const user = namedUser()?.user
-        audit.failedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
+        audit.recordFailedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
       }
       if (login === 'busy') clients?.recordRefusal(socket, 'passwordsWaitingMax')
-      if (!isGone()) done(new Caller(login, credentials, this.records))
+      if (!isDisconnected()) done(new Caller(login, credentials, this.records))
     }
-    this.logins.find(header, address, isGone, (login) => {
+    this.logins.authenticate(header, address, isDisconnected, (login) => {
       if (login !== 'wrong' || parseBasic(header) === undefined) return decide(login)
       const checkedHash = namedUser()?.hash
       void this.#catchUp.confirm().then((isConfirmed) => {
         if (!isConfirmed) decide('unconfirmed')
         else if (namedUser()?.hash === checkedHash) decide('wrong')
-        else this.logins.find(header, address, isGone, decide)
+        else this.logins.authenticate(header, address, isDisconnected, decide)
       })
     })
   }
@@ -225,8 +226,8 @@ export class Guard {
   }
 
   /** Returns the caller, or a string with the reason why the token is invalid. */
-  #byToken(claim: PresentedToken, credentials: RequestCredentials): Caller | keyof typeof TOKEN_FAULTS {
-    const token = verifyToken(this.records, claim, this.#options.member.wallNowMs())
+  #identifyByToken(presented: PresentedToken, credentials: RequestCredentials): Caller | keyof typeof TOKEN_ERRORS {
+    const token = verifyToken(this.records, presented, this.#options.member.wallNowMs())
     if (typeof token === 'string') return token
     const user = this.records.user(token.user)
     return user === undefined ? 'unknown' : this.#createCaller(user, credentials, token)

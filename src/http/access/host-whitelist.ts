@@ -9,7 +9,7 @@ import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import type { TLSSocket } from 'node:tls'
-import { send, TEXT_PAIRS } from '../response/send.ts'
+import { send, TEXT_HEADERS } from '../response/send.ts'
 import type { HttpListener } from '../routing/request-listener.ts'
 import { isFromBrowser } from './browsers.ts'
 import type { Cors } from './cors.ts'
@@ -46,7 +46,7 @@ export function withHostCheck(
     const decide = (hasLogin: boolean): void => {
       if (hasLogin) return listener(request, response)
       request.resume()
-      send(response, 421, TEXT_PAIRS, refusal)
+      send(response, 421, TEXT_HEADERS, refusal)
     }
     if (checkLogin === undefined || request.headers.authorization === undefined) decide(false)
     else checkLogin(request, decide)
@@ -74,17 +74,17 @@ function whitelistRule(hosts: readonly string[]): HostRule {
 }
 
 function browserRule({ ownNames = [], hasCertificateFor, cors }: BrowserAccess): HostRule {
-  const own = new Set(['localhost', hostname(), ...ownNames].map(normalizeHost))
+  const ownHosts = new Set(['localhost', hostname(), ...ownNames].map(normalizeHost))
   /** Cached because nearly all requests have the same `Host`. */
   let lastAllowedHost: string | undefined = 'localhost'
   return (request) => {
     if (request.headers.host === lastAllowedHost) return undefined
     if (!isFromBrowser(request.headers)) return undefined
-    if (cors !== undefined && cors.pairs(request).length > 0) return undefined
+    if (cors !== undefined && cors.headersFor(request).length > 0) return undefined
     const host = hostName(request)
     const name = normalizeHost(host)
     // IP addresses and names below `localhost` (RFC 6761) are not resolved by DNS, so they cannot be rebound.
-    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost') || hasCertificateFor?.(name)) {
+    if (ownHosts.has(name) || isIP(name) !== 0 || name.endsWith('.localhost') || hasCertificateFor?.(name)) {
       lastAllowedHost = request.headers.host
       return undefined
     }

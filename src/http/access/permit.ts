@@ -1,9 +1,10 @@
 /**
  * The authorization of one request, kept current for as long as the request lasts.
  *
- * The rule: a request reads or changes the store only under the access records of that same state. A member that is behind may admit a
- * revoked login, and learn of the revocation while the request waits. So a permit remembers which checks the request has passed, and repeats
- * them after the records change. Its writes carry a fence, so the store refuses them if they were authorized by outdated records.
+ * A request may read or change the store only if the users and roles in that same store state allow it. A member that is behind may accept
+ * a revoked login, and apply the revocation while the request waits. So a permit remembers which checks the request has passed, and repeats
+ * them after the auth records change. Its writes carry a fence that names those records, so the store refuses a write that was authorized
+ * by outdated ones.
  */
 import { ErrorCode } from '../../api.ts'
 import type { Command, Fence, Renewal } from '../../store/commands/command.ts'
@@ -37,27 +38,27 @@ export interface PermitDependencies {
 type PermissionCheck = (caller: Caller) => boolean
 
 export class Permit {
-  readonly #parts: PermitDependencies
+  readonly #deps: PermitDependencies
   /** There are at most a few checks per key in the request, so the request's size bounds their number. */
   #checks: PermissionCheck[] | undefined
   #caller: Caller
-  #holder: Caller
+  #authorizedCaller: Caller
 
-  constructor(parts: PermitDependencies, caller: Caller) {
-    this.#parts = parts
+  constructor(deps: PermitDependencies, caller: Caller) {
+    this.#deps = deps
     this.#caller = caller
-    this.#holder = caller
+    this.#authorizedCaller = caller
   }
 
   /** The caller under the current auth records. Do not keep it across an asynchronous step. */
   get caller(): Caller {
-    this.#caller = this.#parts.refresh(this.#caller)
+    this.#caller = this.#deps.refresh(this.#caller)
     return this.#caller
   }
 
   /** The caller as of the last time that all checks passed. The audit log needs the name even after callers revoke their own credentials. */
-  get holder(): Caller {
-    return this.#holder
+  get authorizedCaller(): Caller {
+    return this.#authorizedCaller
   }
 
   /** Returns whether the caller passes `check`. If so, the check is recorded, and the permit stays valid only while it passes. */
@@ -72,9 +73,9 @@ export class Permit {
   /** After any wait, call this in the same synchronous step that reads the store. */
   isValid(): boolean {
     const { caller } = this
-    if (caller === this.#holder) return true
+    if (caller === this.#authorizedCaller) return true
     if (this.#checks?.some((check) => !check(caller))) return false
-    this.#holder = caller
+    this.#authorizedCaller = caller
     return true
   }
 
@@ -82,7 +83,7 @@ export class Permit {
   revalidate(done: (denial: AccessDenial | undefined) => void): void {
     if (this.isValid()) return done(undefined)
     if (this.#caller.identity !== 'wrong') return done({ ok: false, denied: this.#caller })
-    this.#parts.authenticate(this.#caller, (caller) => {
+    this.#deps.authenticate(this.#caller, (caller) => {
       this.#caller = caller
       done(this.isValid() ? undefined : { ok: false, denied: caller })
     })
@@ -99,7 +100,7 @@ export class Permit {
 
   /** `done` gets undefined once the store may be read linearizably, and the caller is authorized under its records. */
   quorumRead(done: (refusal: ClusterRefusal | AccessDenial | undefined) => void): void {
-    this.#parts.consensus.quorumRead((refusal) => (refusal === undefined ? this.revalidate(done) : done(refusal)))
+    this.#deps.consensus.quorumRead((refusal) => (refusal === undefined ? this.revalidate(done) : done(refusal)))
   }
 
   /** The authorization step of a membership change. Such an entry has no fence, so a quorum read comes first. */
@@ -111,20 +112,20 @@ export class Permit {
   /** @param recordsAuthor Whether the write's events record the caller's name and the time. */
   write(command: Command, done: (result: ClusterWriteResult | AccessDenial) => void, recordsAuthor = true): void {
     this.#propose<ClusterWriteResult>((fence, onResult) => {
-      this.#parts.consensus.write(command, onResult, recordsAuthor ? this.#holder.author : undefined, fence)
+      this.#deps.consensus.write(command, onResult, recordsAuthor ? this.#authorizedCaller.author : undefined, fence)
     }, done)
   }
 
   renew({ ttl, paths }: Renewal, done: (result: ClusterRenewResult | AccessDenial) => void): void {
     this.#propose<ClusterRenewResult>(
-      (fence, onResult) => this.#parts.consensus.renew({ ttl, paths, fence }, onResult),
+      (fence, onResult) => this.#deps.consensus.renew({ ttl, paths, fence }, onResult),
       done,
     )
   }
 
   /** Undoes a write of this request. No permission is checked, or a revocation could leave a lock held forever. */
   rollBack(command: Command, done: (result: ClusterWriteResult) => void): void {
-    this.#parts.consensus.write(command, done, this.#holder.author)
+    this.#deps.consensus.write(command, done, this.#authorizedCaller.author)
   }
 
   /**
@@ -139,7 +140,7 @@ export class Permit {
     if (!this.isValid())
       return this.revalidate((denial) => (denial === undefined ? this.#propose(propose, done, attempt) : done(denial)))
     if (attempt > WRITE_ATTEMPTS_MAX) return done(TOO_MANY_ATTEMPTS)
-    propose(this.#holder.fence, (result) => {
+    propose(this.#authorizedCaller.fence, (result) => {
       const isFencedOff = !result.ok && 'code' in result && result.code === ErrorCode.unauthorized
       if (isFencedOff) this.#propose(propose, done, attempt + 1)
       else done(result)
@@ -148,5 +149,5 @@ export class Permit {
 }
 
 export function rejectionOf({ denied }: AccessDenial): Error {
-  return denied.rejection('reader') ?? new Rejection('unauthorized')
+  return denied.rejectionFor('reader') ?? new Rejection('unauthorized')
 }

@@ -15,27 +15,27 @@ import type { AccessDenial, Permit } from '../access/permit.ts'
 import { type Chunks, sendChunks } from '../keys/chunks.ts'
 import { invalidFieldError, KeyApiError, overloadedError, unauthorizedError } from '../keys/key-api-error.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
-import { causeOf, successPairs } from '../keys/responses.ts'
+import { causeOf, successHeaders } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { ClusterRefusal, ClusterRenewResult, ClusterWriteResult, MemberPort, RenewSuccess } from '../ports.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { stream } from '../routing/reply.ts'
+import { withRawResponse } from '../routing/reply.ts'
 
 export abstract class ClusterCall {
   readonly member: MemberPort
   readonly limits: HttpLimits
   readonly permit: Permit
-  readonly rights: KeyAuthorizer
+  readonly authorizer: KeyAuthorizer
   protected readonly context: RouteContext
   readonly #socket: Socket
 
   constructor(context: RouteContext, permit: Permit) {
     this.member = context.member
     this.limits = context.limits
-    this.#socket = permit.holder.socket
+    this.#socket = permit.authorizedCaller.socket
     this.permit = permit
-    this.rights = new KeyAuthorizer(permit)
+    this.authorizer = new KeyAuthorizer(permit)
     this.context = context
   }
 
@@ -63,7 +63,7 @@ export abstract class ClusterCall {
   }
 
   /** Sends a response that is about as long as the request. It is sent in one write unless `body` yields. */
-  abstract respondShort(index: number, body: Generator<'', string, void>): void
+  abstract respondBuffered(index: number, body: Generator<'', string, void>): void
 
   /** Called when the write has a result, whether success or failure. */
   protected onWriteDone(): void {}
@@ -96,21 +96,22 @@ export class RouteCall extends ClusterCall {
     this.reply = reply
   }
 
-  respondShort(index: number, body: Generator<'', string, void>): void {
+  respondBuffered(index: number, body: Generator<'', string, void>): void {
     const { done, value } = body.next()
-    if (done === true) stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), value))
+    if (done === true)
+      withRawResponse(this.reply, (response) => send(response, 200, successHeaders(this.member, index), value))
     else this.respond(index, body)
   }
 
   /** @param index The store index that the response reflects. */
   respond(index: number, chunks: Chunks): void {
-    const { member, slices, limits } = this.context
-    const options = { pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
-    stream(this.reply, (response) => sendChunks(response, chunks, options, () => {}))
+    const { member, slicer, limits } = this.context
+    const options = { headers: successHeaders(member, index), slicer, stallMsMax: limits.stallMsMax, mayStartNow: true }
+    withRawResponse(this.reply, (response) => sendChunks(response, chunks, options, () => {}))
   }
 
   protected override onWriteDone(): void {
-    this.context.large.release(this.reply.raw)
+    this.context.largeWrites.release(this.reply.raw)
   }
 }
 

@@ -1,7 +1,8 @@
 /**
  * Finds the hidden keys that belong to a document, such as `_JAVA_OPTIONS`, during one history search.
  *
- * A caller that may read the document's shape can already see their names. Other hidden keys stay hidden.
+ * A document is a configuration file that is stored as a tree of keys. Its shape is a hidden key that records its lists, order, types and
+ * names. A caller that may read the shape can already see the names of the document's hidden keys. Other hidden keys stay hidden.
  */
 import { parentOf, selfAndAncestors } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, isShapeKey, shapeKey } from '../../document/shape.ts'
@@ -18,7 +19,7 @@ export class DocumentKeys {
   readonly #tree: Pick<Keyspace, 'find'>
   readonly #documentPaths = new Set<string>()
   /** The directories whose current shape has been read. */
-  readonly #read = new Set<string>()
+  readonly #loadedDirectories = new Set<string>()
   #chars = 0
 
   constructor(path: string, tree: Pick<Keyspace, 'find'>) {
@@ -41,8 +42,8 @@ export class DocumentKeys {
   #isVisible(key: string): boolean {
     const ancestors = selfAndAncestors(key)
     for (const directory of ancestors) {
-      const text = this.#read.has(directory) ? undefined : this.#tree.find(shapeKey(directory))?.value
-      if (text !== undefined) this.#read.add(directory)
+      const text = this.#loadedDirectories.has(directory) ? undefined : this.#tree.find(shapeKey(directory))?.value
+      if (text !== undefined) this.#loadedDirectories.add(directory)
       this.#addShape(directory, text)
     }
     return ancestors.every(

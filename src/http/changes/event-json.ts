@@ -5,14 +5,14 @@
 import type { Event } from '../../store/events/event.ts'
 import type { EventMetadata, RemovedNode } from '../../store/events/event-metadata.ts'
 import type { Chunks } from '../keys/chunks.ts'
-import { isShort, jsonString, jsonTime, renderEvent, renderEventInChunks } from '../keys/json.ts'
+import { fitsOneChunk, jsonString, jsonTime, renderEvent, renderEventInChunks } from '../keys/json.ts'
 
 /** The suffix of a rendered v2 event. */
-const END = '}\n'
+const EVENT_SUFFIX = '}\n'
 
-/** Renders an event for a stream. The note is omitted, because it would be repeated for each event of a transaction. */
+/** Renders an event for a stream. A transaction's note is omitted, because it would be repeated for each of its events. */
 export function renderStreamed(event: Event): string {
-  return `${renderEvent(event).slice(0, -END.length)}${metadataFields(event.metadata, false)}}`
+  return `${renderEvent(event).slice(0, -EVENT_SUFFIX.length)}${metadataFields(event.metadata, false)}}`
 }
 
 /** Renders an object with `fields`, followed by `events` in the format of `/v2/keys`. */
@@ -29,16 +29,16 @@ function* renderList(fields: object, events: readonly Event[], extraFieldsOf: (e
   yield `${JSON.stringify(fields).slice(0, -1)},"events":[`
   for (const [at, event] of events.entries()) {
     if (at > 0) yield ','
-    const isSmall = isShort(event.node.value) && isShort(event.prevNode?.value)
+    const isSmall = fitsOneChunk(event.node.value) && fitsOneChunk(event.prevNode?.value)
     const last = isSmall ? renderEvent(event) : yield* renderEventInChunks(event)
-    yield `${last.slice(0, -END.length)}${extraFieldsOf(event)}}`
+    yield `${last.slice(0, -EVENT_SUFFIX.length)}${extraFieldsOf(event)}}`
   }
   return ']}\n'
 }
 
-function metadataFields(annex: EventMetadata | undefined, hasNote: boolean): string {
-  if (annex === undefined) return ''
-  const { timeMs, author, transaction } = annex
+function metadataFields(metadata: EventMetadata | undefined, hasNote: boolean): string {
+  if (metadata === undefined) return ''
+  const { timeMs, author, transaction } = metadata
   const authorship = `,"time":"${jsonTime(timeMs)}"${author === '' ? '' : `,"author":${jsonString(author)}`}`
   if (transaction === undefined) return authorship
   const { firstIndex, lastIndex, note } = transaction

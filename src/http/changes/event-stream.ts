@@ -18,12 +18,12 @@ import { Heartbeats } from './heartbeats.ts'
 /** The streams that have data to flush, and a cache of the last rendered event. */
 export class FlushQueue {
   readonly heartbeats = new Heartbeats<EventStream>((stream) => this.add(stream))
-  readonly #slices: TimeSlicer
+  readonly #slicer: TimeSlicer
   readonly #due = new Set<EventStream>()
   #rendered: { readonly event: Event; readonly text: string } | undefined
 
-  constructor(slices: TimeSlicer) {
-    this.#slices = slices
+  constructor(slicer: TimeSlicer) {
+    this.#slicer = slicer
   }
 
   /** The store delivers an event to all streams in turn, so caching the last one renders each event only once. */
@@ -33,23 +33,23 @@ export class FlushQueue {
   }
 
   add(stream: EventStream): void {
-    if (this.#due.size === 0) this.#slices.add((pause) => this.#flush(pause))
+    if (this.#due.size === 0) this.#slicer.add((shouldYield) => this.#flush(shouldYield))
     this.#due.add(stream)
   }
 
-  #flush(pause: () => boolean): boolean {
+  #flush(shouldYield: () => boolean): boolean {
     this.#rendered = undefined
     for (const stream of this.#due) {
       this.#due.delete(stream)
       stream.flush()
-      if (pause()) break
+      if (shouldYield()) break
     }
     return this.#due.size === 0
   }
 }
 
 export interface EventStreamOptions extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
-  readonly flushes: FlushQueue
+  readonly flushQueue: FlushQueue
   readonly member: Pick<MemberPort, 'freshness' | 'membersVersion'>
 }
 
@@ -57,7 +57,7 @@ export class EventStream {
   /** This field and the next are set by `begin`, before the store delivers any event. */
   #response!: LongLivedResponse
   #checkAccess!: () => boolean
-  readonly #parts: EventStreamOptions
+  readonly #options: EventStreamOptions
   #membersVersion: number
   #watcher: Watcher | undefined
   #heartbeatMs = 0
@@ -66,28 +66,28 @@ export class EventStream {
   /** Resumes a watcher that is waiting for buffer space. */
   #wake: (() => void) | undefined
 
-  readonly sink: Pick<WatchRequest, 'deliver' | 'closed' | 'ready' | 'joined'> = {
+  readonly sink: Pick<WatchRequest, 'deliver' | 'onClosed' | 'whenReady' | 'onCaughtUp'> = {
     deliver: (event) => {
       if (this.#isFull()) return false
-      const text = this.#parts.flushes.render(event)
+      const text = this.#options.flushQueue.render(event)
       this.#events.push(text)
       this.#chars += text.length
-      this.#parts.flushes.add(this)
+      this.#options.flushQueue.add(this)
       return true
     },
-    closed: () => this.#response.destroy(),
-    ready: () => {
+    onClosed: () => this.#response.destroy(),
+    whenReady: () => {
       if (!this.#isFull()) return undefined
       return new Promise((wake) => {
         this.#wake = wake
       })
     },
-    joined: () => this.#parts.flushes.add(this),
+    onCaughtUp: () => this.#options.flushQueue.add(this),
   }
 
-  constructor(parts: EventStreamOptions) {
-    this.#parts = parts
-    this.#membersVersion = parts.member.membersVersion
+  constructor(options: EventStreamOptions) {
+    this.#options = options
+    this.#membersVersion = options.member.membersVersion
   }
 
   /**
@@ -99,9 +99,9 @@ export class EventStream {
     this.#checkAccess = checkAccess
     this.#watcher = watcher
     this.#heartbeatMs = heartbeatMs
-    this.#response.on('drain', () => this.#parts.flushes.add(this))
+    this.#response.on('drain', () => this.#options.flushQueue.add(this))
     this.#response.on('close', () => {
-      this.#parts.flushes.heartbeats.cancel(this)
+      this.#options.flushQueue.heartbeats.cancel(this)
       watcher.cancel()
       this.#wake?.()
     })
@@ -115,8 +115,8 @@ export class EventStream {
     const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#statusFields()}}\n`
     this.#events = []
     this.#chars = 0
-    this.#parts.flushes.heartbeats.postpone(this, this.#heartbeatMs)
-    if (!response.write(line)) closeIfUnread(response, this.#parts.stallMsMax)
+    this.#options.flushQueue.heartbeats.reschedule(this, this.#heartbeatMs)
+    if (!response.write(line)) closeIfUnread(response, this.#options.stallMsMax)
     this.#wake?.()
     this.#wake = undefined
   }
@@ -130,13 +130,13 @@ export class EventStream {
 
   /** Returns the optional fields `membersChanged` and `staleMs`. */
   #statusFields(): string {
-    const { freshness, membersVersion } = this.#parts.member
+    const { freshness, membersVersion } = this.#options.member
     const changed = membersVersion === this.#membersVersion ? '' : ',"membersChanged":true'
     this.#membersVersion = membersVersion
     return freshness.isStale ? `${changed},"staleMs":${freshness.ageMs}` : changed
   }
 
   #isFull(): boolean {
-    return this.#chars >= this.#parts.streamBufferBytesMax
+    return this.#chars >= this.#options.streamBufferBytesMax
   }
 }

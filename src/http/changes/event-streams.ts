@@ -9,9 +9,9 @@ import { KeyAuthorizer } from '../access/key-authorizer.ts'
 import type { Permit } from '../access/permit.ts'
 import type { StreamAuthorizer } from '../access/stream-authorizer.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import { endWithClient } from '../connections/half-close.ts'
+import { closeOnClientEnd } from '../connections/half-close.ts'
 import { invalidFieldError, KeyApiError, overloadedError } from '../keys/key-api-error.ts'
-import { type BufferedResponse, type LongLivedResponse, successPairs } from '../keys/responses.ts'
+import { type BufferedResponse, type LongLivedResponse, successHeaders } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { sendHead } from '../response/send.ts'
@@ -22,23 +22,23 @@ import { EventStream, FlushQueue } from './event-stream.ts'
 import type { EventsQuery } from './schemas.ts'
 
 /** `X-Accel-Buffering` keeps nginx from buffering the lines. */
-const STREAM_PAIRS = ['Content-Type', 'application/x-ndjson', 'X-Accel-Buffering', 'no', 'Cache-Control', 'no-store']
+const STREAM_HEADERS = ['Content-Type', 'application/x-ndjson', 'X-Accel-Buffering', 'no', 'Cache-Control', 'no-store']
 
 export class EventStreams {
   readonly #member: MemberPort
   readonly #limits: HttpLimits
-  readonly #flushes: FlushQueue
+  readonly #flushQueue: FlushQueue
   readonly #open = new Map<LongLivedResponse, EventStream>()
   readonly #watcherLimit: SharedLimit
-  readonly #authorizer: StreamAuthorizer
+  readonly #streamAuthorizer: StreamAuthorizer
   #isEnded = false
 
-  constructor({ member, limits, slices, createLimit, guard }: RouteContext) {
-    this.#authorizer = guard.streams
+  constructor({ member, limits, slicer, createLimit, guard }: RouteContext) {
+    this.#streamAuthorizer = guard.streams
     this.#watcherLimit = createLimit('watchersMax')
     this.#member = member
     this.#limits = limits
-    this.#flushes = new FlushQueue(slices)
+    this.#flushQueue = new FlushQueue(slicer)
   }
 
   get count(): number {
@@ -53,18 +53,18 @@ export class EventStreams {
 
   /** Makes every stream send a line soon, which reports this member's status. */
   flushAll(): void {
-    for (const stream of this.#open.values()) this.#flushes.add(stream)
+    for (const stream of this.#open.values()) this.#flushQueue.add(stream)
   }
 
   /** @throws KeyApiError */
   serve({ reply, permit }: RouteCall, query: EventsQuery): void {
     const response = reply.raw
     if (this.#isEnded || response.destroyed) return void response.destroy()
-    this.start(permit, query, (pairs) => {
+    this.start(permit, query, (headers) => {
       reply.hijack()
-      sendHead(response, 200, pairs)
+      sendHead(response, 200, headers)
       response.req.resume()
-      endWithClient(response)
+      closeOnClientEnd(response)
       return response
     })
   }
@@ -73,14 +73,14 @@ export class EventStreams {
    * @param open Sends the status and headers.
    * @throws KeyApiError before `open` is called.
    */
-  start(permit: Permit, query: EventsQuery, open: (pairs: BufferedResponse['pairs']) => LongLivedResponse): void {
+  start(permit: Permit, query: EventsQuery, open: (headers: BufferedResponse['headers']) => LongLivedResponse): void {
     const { key, recursive = false, waitIndex: since = 0, heartbeatMs } = query
-    const { socket } = permit.holder
-    const rights = new KeyAuthorizer(permit)
+    const { socket } = permit.authorizedCaller
+    const authorizer = new KeyAuthorizer(permit)
     const [path = '/', ...morePaths] = new Set(key.map((each) => parseKeyPath(each, 'the query', this.#limits)))
     if (morePaths.length >= STREAM_KEYS_MAX)
       throw invalidFieldError(`the query: at most ${STREAM_KEYS_MAX} keys are allowed`)
-    for (const each of [path, ...morePaths]) rights.enforce('read', each, recursive)
+    for (const each of [path, ...morePaths]) authorizer.enforce('read', each, recursive)
     if (!this.#watcherLimit.tryAcquire(socket)) throw overloadedError('watchersMax')
 
     const { store } = this.#member
@@ -88,7 +88,7 @@ export class EventStreams {
       streamBufferBytesMax: this.#limits.streamBufferBytesMax,
       stallMsMax: this.#limits.stallMsMax,
       member: this.#member,
-      flushes: this.#flushes,
+      flushQueue: this.#flushQueue,
     })
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }
     const result = store.watchers.watch({ ...paths, recursive, since, stream: true, ...stream.sink })
@@ -98,14 +98,14 @@ export class EventStreams {
       throw new KeyApiError(ErrorCode.eventIndexCleared, cause, { index: result.storeIndex })
     }
     if (result.kind !== 'registered') throw overloadedError('watchersMax')
-    // Skip the first header of `successPairs`, which is the content type.
-    const response = open([...STREAM_PAIRS, ...successPairs(this.#member, result.index).slice(2)])
+    // Skip the first header of `successHeaders`, which is the content type.
+    const response = open([...STREAM_HEADERS, ...successHeaders(this.#member, result.index).slice(2)])
     this.#open.set(response, stream)
     response.on('close', () => {
       this.#open.delete(response)
       this.#watcherLimit.release(socket)
     })
-    const checkAccess = this.#authorizer.track(response, permit, () => stream.end())
+    const checkAccess = this.#streamAuthorizer.track(response, permit, () => stream.end())
     stream.begin(response, checkAccess, result.watcher, heartbeatMs)
   }
 }

@@ -14,17 +14,17 @@ interface HeartbeatBucket<T> {
 }
 
 export class Heartbeats<T> {
-  readonly #beat: (stream: T) => void
+  readonly #sendHeartbeat: (stream: T) => void
   /** Keyed by due time. Empty buckets are removed. */
   readonly #buckets = new Map<number, HeartbeatBucket<T>>()
   readonly #bucketOf = new Map<T, HeartbeatBucket<T>>()
 
-  constructor(beat: (stream: T) => void) {
-    this.#beat = beat
+  constructor(sendHeartbeat: (stream: T) => void) {
+    this.#sendHeartbeat = sendHeartbeat
   }
 
   /** Schedules the stream's next heartbeat within `intervalMs`, replacing the previous schedule. */
-  postpone(stream: T, intervalMs: number): void {
+  reschedule(stream: T, intervalMs: number): void {
     const nowMs = performance.now()
     const stepMs = intervalMs / BUCKETS_PER_INTERVAL
     const atMs = Math.floor((nowMs + intervalMs) / stepMs) * stepMs
@@ -33,7 +33,7 @@ export class Heartbeats<T> {
     let bucket = this.#buckets.get(atMs)
     if (bucket === undefined) {
       const streams = new Set<T>()
-      bucket = { atMs, streams, timer: setTimeout(() => this.#beatAll(streams), Math.ceil(atMs - nowMs)) }
+      bucket = { atMs, streams, timer: setTimeout(() => this.#sendAll(streams), Math.ceil(atMs - nowMs)) }
       this.#buckets.set(atMs, bucket)
     }
     bucket.streams.add(stream)
@@ -50,10 +50,10 @@ export class Heartbeats<T> {
     this.#buckets.delete(bucket.atMs)
   }
 
-  #beatAll(streams: ReadonlySet<T>): void {
+  #sendAll(streams: ReadonlySet<T>): void {
     for (const stream of streams) {
       this.cancel(stream)
-      this.#beat(stream)
+      this.#sendHeartbeat(stream)
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Limits the total size of the values that one transaction refreshes.
+ * Limits the total size of the values that one transaction refreshes. A refresh resets a key's TTL and keeps its value.
  *
  * A refresh is the only change whose event can repeat a stored value. Any other event contains a value that came with the request or was
  * removed from the store.

@@ -25,12 +25,12 @@ interface KeyRenewalResult {
  * catching up.
  */
 export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
-  const { member, limits, rights } = call
+  const { member, limits, authorizer } = call
   const paths = keys.map((key, at) => parseKeyPath(key, `keys[${at}]`, limits))
-  const isAllowed = paths.map((path) => rights.require('write', path))
+  const isAllowed = paths.map((path) => authorizer.require('write', path))
   if (!isCaughtUp && isAllowed.includes(false)) throw unauthorizedError()
-  // A caller that may renew none of the keys must not write a log entry or raise the feature level.
-  if (!isAllowed.includes(true)) rights.enforce('write', paths[0] as string)
+  // A caller that may renew none of the keys must not write a log entry, or raise the cluster's feature level by using a newer command.
+  if (!isAllowed.includes(true)) authorizer.enforce('write', paths[0] as string)
   const allowed = isAllowed.includes(false) ? paths.filter((_, at) => isAllowed[at]) : paths
   const { index, found } = await call.renew({ paths: allowed, ttl: makeTtl(ttl, member.wallNowMs()) })
   const nodes = found.values()
@@ -39,7 +39,7 @@ export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, 
     isAllowed: isAllowed[at] === true,
     node: isAllowed[at] ? nodes.next().value : undefined,
   }))
-  call.respondShort(index, renderResults(index, results))
+  call.respondBuffered(index, renderResults(index, results))
 }
 
 /**

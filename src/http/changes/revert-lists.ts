@@ -1,5 +1,6 @@
 /**
- * Finds the document lists that a change has modified, and checks that they have not changed since.
+ * Finds the lists that a change has modified in documents (configuration files stored as keys), and checks that they have not changed
+ * since. A document's shape is the hidden key that records which of its directories are lists.
  *
  * The keys of a list are positions, so a key may keep its value while another item moves into its place. Only a comparison of the complete
  * list shows that.
@@ -10,7 +11,7 @@ import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/
 import type { KeyCondition } from '../../store/commands/command.ts'
 import { changesPermanentKey } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { HistoryReader } from './history-reader.ts'
+import type { HistorySearcher } from './history-searcher.ts'
 import { type KeyLookup, type KeyTransition, SHAPE_CHARS_MAX } from './revert-plan.ts'
 
 export interface PastChange {
@@ -29,10 +30,10 @@ interface OldKey {
 type OldKeys = ReadonlyMap<string, OldKey | undefined>
 
 /** Returns the lists that the change modified. For nested lists, only the outermost is returned. */
-export async function touchedLists(
+export async function findModifiedLists(
   change: PastChange,
   tree: KeyLookup,
-  history: HistoryReader,
+  history: HistorySearcher,
 ): Promise<readonly string[]> {
   const { transitions, lastIndex, isTransaction } = change
   const decode = boundedDecoder()
@@ -42,10 +43,10 @@ export async function touchedLists(
     for (const path of paths) for (let at = path; !touched.has(at); at = parentOf(at)) touched.add(at)
   }
   const oldShapes = await changedAfter(lastIndex, (key) => isShapeKey(key) && touched.has(parentOf(key)), history)
-  const [described, lists] = [new Set<string>(), new Set<string>()]
+  const [pathsWithShape, lists] = [new Set<string>(), new Set<string>()]
   const visit = (node: DocumentNode | undefined, path: string): void => {
     if (node === undefined || !touched.has(path)) return
-    described.add(path)
+    pathsWithShape.add(path)
     if (node.type === 'list') lists.add(path)
     else for (const child of node.children) visit(child, joinKey(path, child.key))
   }
@@ -54,12 +55,17 @@ export async function touchedLists(
     for (const shape of [tree.find(key), oldShapes.get(key), transitions.get(key)?.before])
       visit(decode(shape?.value), path)
   }
-  // `muster apply` writes no shape for a user who may not, and stored documents may be older than shapes.
-  for (const path of isTransaction ? touched : []) if (!described.has(path) && isNumbered(path, tree)) lists.add(path)
+  // A list may have no shape: `muster apply` omits it if the user may not write it, and old documents predate shapes.
+  for (const path of isTransaction ? touched : [])
+    if (!pathsWithShape.has(path) && isNumbered(path, tree)) lists.add(path)
   return [...lists].filter((list) => !selfAndAncestors(list).some((path) => path !== list && lists.has(path)))
 }
 
-export async function oldItems(lists: readonly string[], index: number, history: HistoryReader): Promise<OldKeys> {
+export async function listItemsAtIndex(
+  lists: readonly string[],
+  index: number,
+  history: HistorySearcher,
+): Promise<OldKeys> {
   const listOf = listFinder(lists)
   return lists.length === 0
     ? new Map()
@@ -102,7 +108,7 @@ export function listUnchangedCondition(path: string, index: number, tree: KeyLoo
 async function changedAfter(
   index: number,
   isRelevant: (key: string) => boolean,
-  history: HistoryReader,
+  history: HistorySearcher,
 ): Promise<OldKeys> {
   const old = new Map<string, OldKey | undefined>()
   await history.search(Number.POSITIVE_INFINITY, (event) => {

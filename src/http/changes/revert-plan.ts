@@ -27,7 +27,11 @@ export interface KeyTransition {
 
 export type KeyLookup = Pick<Keyspace, 'find'>
 
-/** The total size of the shapes that one revert merges. Beyond it, a changed shape is a conflict like any other key. */
+/**
+ * The total size of the shapes that one revert merges. Beyond it, a changed shape is a conflict like any other key.
+ *
+ * A shape is the hidden key that records the lists, order and types of a document (a configuration file stored as keys).
+ */
 export const SHAPE_CHARS_MAX = 8 * 1024 * 1024
 const DIRECTORY: KeyContent = { value: undefined, ttlSeconds: undefined }
 
@@ -47,8 +51,8 @@ export function transitionsOf(events: readonly Event[]): ReadonlyMap<string, Key
     record(node.key, prevNode && contentOf(prevNode), isRemoval(event) ? undefined : contentOf(node))
     for (const { key, value } of metadata?.removed ?? []) record(key, { value, ttlSeconds: undefined }, undefined)
     if (isRemoval(event)) continue
-    for (let above = parentPath(node.key); above !== ROOT; above = parentPath(above)) {
-      const transition = transitions.get(above)
+    for (let ancestor = parentPath(node.key); ancestor !== ROOT; ancestor = parentPath(ancestor)) {
+      const transition = transitions.get(ancestor)
       if (transition !== undefined) transition.after ??= DIRECTORY
     }
   }
@@ -87,9 +91,10 @@ export function findChangedKey(transitions: ReadonlyMap<string, KeyTransition>, 
 }
 
 /**
- * A key with a TTL whose value the revert would remove, and not restore anywhere.
+ * Returns a key with a TTL whose value the revert would remove and not restore anywhere.
  *
- * The history does not keep the keys with a TTL that a removed directory held. So after such a removal, this key may have been moved from there.
+ * When a directory is removed, the history does not keep its keys that had a TTL. So if the change moved such a key out of a directory that
+ * it removed, the revert would lose the key.
  */
 export function findUnrestoredKey(
   transitions: ReadonlyMap<string, KeyTransition>,

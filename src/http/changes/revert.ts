@@ -14,59 +14,61 @@ import type { Chunks } from '../keys/chunks.ts'
 import { jsonTime } from '../keys/json.ts'
 import { KeyApiError, unauthorizedError } from '../keys/key-api-error.ts'
 import type { RouteCall } from './call.ts'
-import type { HistoryReader } from './history-reader.ts'
-import { findChangedList, listUnchangedCondition, oldItems, touchedLists } from './revert-lists.ts'
+import type { HistorySearcher } from './history-searcher.ts'
+import { findChangedList, findModifiedLists, listItemsAtIndex, listUnchangedCondition } from './revert-lists.ts'
 import { findChangedKey, findUnrestoredKey, planRevert, transitionsOf, withCurrentShapes } from './revert-plan.ts'
 import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
 
 export async function serveRevert(
   call: RouteCall,
-  { index, note: given, dryRun }: RevertBody,
-  history: HistoryReader,
+  { index, note: givenNote, dryRun }: RevertBody,
+  history: HistorySearcher,
 ): Promise<void> {
-  const { rights } = call
+  const { authorizer } = call
   await call.quorumRead()
-  const events = await eventsOf(index, history, rights)
+  const events = await eventsOf(index, history, authorizer)
   const written = transitionsOf(events)
-  for (const key of written.keys()) enforceRead(rights, key)
+  for (const key of written.keys()) enforceRead(authorizer, key)
   const transaction = events[0]?.metadata?.transaction
   const { firstIndex = index, lastIndex = index } = transaction ?? {}
 
   const change = { transitions: written, lastIndex, isTransaction: transaction !== undefined }
-  const lists = await touchedLists(change, call.member.store.tree, history)
+  const lists = await findModifiedLists(change, call.member.store.tree, history)
   // Build these conditions before the comparison, because writes continue while it searches the history.
-  const guards = lists.map((list) => listUnchangedCondition(list, call.member.store.storeIndex, call.member.store.tree))
-  const old = await oldItems(lists, lastIndex, history)
+  const listConditions = lists.map((list) =>
+    listUnchangedCondition(list, call.member.store.storeIndex, call.member.store.tree),
+  )
+  const old = await listItemsAtIndex(lists, lastIndex, history)
 
   const { tree, storeIndex } = call.member.store
-  const context = { history, rights, lastIndex, storeIndex }
+  const context = { history, authorizer, lastIndex, storeIndex }
   const transitions = withCurrentShapes(written, tree)
   const changed = findChangedKey(transitions, tree)
   if (changed !== undefined) throw await conflictError(changed, false, context)
   const list = findChangedList(lists, lastIndex, old, tree)
   if (list !== undefined)
     throw await conflictError(list, true, context, `, and the list ${list} is reverted only as a whole`)
-  const lost = events.some(removesDirectory) ? findUnrestoredKey(transitions, tree) : undefined
-  if (lost !== undefined) {
-    const why = `it removed a directory whose keys with a TTL were not kept, so ${lost} may be the only copy of one`
+  const unrestoredKey = events.some(removesDirectory) ? findUnrestoredKey(transitions, tree) : undefined
+  if (unrestoredKey !== undefined) {
+    const why = `it removed a directory whose keys with a TTL were not kept, so ${unrestoredKey} may be the only copy of one`
     throw cannotRevertError(index, `${why}; move or delete that key first`)
   }
   const isImplicitDirectory = ({ key, createdIndex }: Node): boolean => {
-    // An item that has since been removed and restored has a new directory, which must not be left behind as an empty item.
+    // A list item that has since been removed and restored has a new directory, which must not be left behind as an empty item.
     const created = old.get(key)?.createdIndex ?? createdIndex
-    return created >= firstIndex && created <= lastIndex && rights.may('write', key)
+    return created >= firstIndex && created <= lastIndex && authorizer.may('write', key)
   }
   const plan = planRevert(transitions, { tree, wallMs: call.member.wallNowMs(), isImplicitDirectory })
   if ('filled' in plan) throw await conflictError(plan.filled, true, context)
   if (plan.changes.length === 0) throw cannotRevertError(index, 'it has changed no value')
-  for (const change of plan.changes) rights.enforceChange(change)
+  for (const change of plan.changes) authorizer.enforceChange(change)
   const chars = plan.changes.reduce((sum, change) => sum + change.path.length + (newValueOf(change)?.length ?? 0), 0)
   if (chars > call.limits.bodyBytesMax)
     throw cannotRevertError(index, 'the old values are more than one transaction may hold')
 
-  const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
-  const conditions = [...plan.conditions, ...guards]
+  const note = givenNote || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
+  const conditions = [...plan.conditions, ...listConditions]
   if (dryRun) call.respond(storeIndex, renderPlan(storeIndex, plan.changes, tree))
   else await commit(call, { kind: 'transaction', changes: plan.changes, conditions, note })
 }
@@ -75,13 +77,13 @@ export async function serveRevert(
  * Returns all events of the change, oldest first.
  * @throws KeyApiError
  */
-async function eventsOf(index: number, history: HistoryReader, rights: KeyAuthorizer): Promise<readonly Event[]> {
+async function eventsOf(index: number, history: HistorySearcher, authorizer: KeyAuthorizer): Promise<readonly Event[]> {
   const found = await history.find(index + 1, () => true)
   const transaction = found?.metadata?.transaction
   if (found === undefined || (transaction?.lastIndex ?? found.index) < index) {
     throw new KeyApiError(ErrorCode.eventIndexCleared, `the history has no change at index ${index}`)
   }
-  enforceRead(rights, found.node.key)
+  enforceRead(authorizer, found.node.key)
   const events: Event[] = transaction === undefined ? [found] : []
   if (transaction !== undefined) {
     await history.search(transaction.lastIndex + 1, (event) => {
@@ -106,8 +108,8 @@ function removesDirectory(event: Event): boolean {
 }
 
 /** The error does not name the key, because the caller supplied only an index. */
-function enforceRead(rights: KeyAuthorizer, key: string): void {
-  if (!rights.require('read', key)) throw unauthorizedError('read the keys of this change')
+function enforceRead(authorizer: KeyAuthorizer, key: string): void {
+  if (!authorizer.require('read', key)) throw unauthorizedError('read the keys of this change')
 }
 
 function cannotRevertError(index: number, why: string): KeyApiError {
@@ -115,8 +117,8 @@ function cannotRevertError(index: number, why: string): KeyApiError {
 }
 
 interface ConflictContext {
-  readonly history: HistoryReader
-  readonly rights: KeyAuthorizer
+  readonly history: HistorySearcher
+  readonly authorizer: KeyAuthorizer
   /** The last index of the change that is being reverted. */
   readonly lastIndex: number
   readonly storeIndex: number
@@ -125,7 +127,7 @@ interface ConflictContext {
 async function conflictError(
   key: string,
   isBelow: boolean,
-  { history, rights, lastIndex, storeIndex }: ConflictContext,
+  { history, authorizer, lastIndex, storeIndex }: ConflictContext,
   remark = '',
 ): Promise<KeyApiError> {
   const last = await history.find(
@@ -133,7 +135,7 @@ async function conflictError(
     (event) => event.index <= lastIndex || matchesPastEvent(key, isBelow, event),
   )
   const event = last !== undefined && last.index > lastIndex ? last : undefined
-  const changedKey = isBelow && event !== undefined && rights.may('read', event.node.key) ? event.node.key : key
+  const changedKey = isBelow && event !== undefined && authorizer.may('read', event.node.key) ? event.node.key : key
   const { author, timeMs } = event?.metadata ?? {}
   const changed = {
     key: changedKey,

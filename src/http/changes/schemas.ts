@@ -7,7 +7,7 @@ import { closedObject, errorResponses, FLAG, indexedResponseOf, integer, TEXT } 
 const TTL_SECONDS_MAX = 4_000_000_000
 
 const NOTE = { ...TEXT, maxLength: TRANSACTION_LIMITS.noteCharsMax }
-const COMPARED = {
+const COMPARISON_FIELDS = {
   prevIndex: integer(1),
   prevValue: { ...TEXT, minLength: 1, $comment: 'cannot be empty in a change; a condition can compare with that' },
 }
@@ -42,7 +42,11 @@ export interface ChangeBody extends Omit<ConditionBody, 'unchangedSince'> {
 }
 
 const change = (action: string, fields: object): object =>
-  closedObject({ action: { type: 'string', const: action }, key: TEXT, ...fields, ...COMPARED }, 'action', 'key')
+  closedObject(
+    { action: { type: 'string', const: action }, key: TEXT, ...fields, ...COMPARISON_FIELDS },
+    'action',
+    'key',
+  )
 const CHANGE = {
   title: 'TransactionChange',
   type: 'object',

@@ -19,9 +19,10 @@ const CAUSE_CHARS_MAX = 64 * 1024
 
 export async function serveTransaction(call: RouteCall, body: TransactionBody): Promise<void> {
   const command = parseTransaction(body, call.limits, call.member.wallNowMs())
-  const { rights } = call
-  for (const { path, unchangedSince } of command.conditions) rights.enforce('read', path, unchangedSince !== undefined)
-  for (const change of command.changes) rights.enforceChange(change)
+  const { authorizer } = call
+  for (const { path, unchangedSince } of command.conditions)
+    authorizer.enforce('read', path, unchangedSince !== undefined)
+  for (const change of command.changes) authorizer.enforceChange(change)
   checkRefreshedBytes(command.changes, call.member.store.tree)
   await commit(call, command)
 }

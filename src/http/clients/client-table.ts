@@ -36,7 +36,7 @@ export class ClientTable {
   #previous = new Map<string, ClientJson>()
   #previousFromMs = performance.now()
   #currentFromMs = this.#previousFromMs
-  #lines = 0
+  #linesLogged = 0
 
   constructor(log: Log, closing: AbortSignal) {
     this.#log = log
@@ -57,8 +57,8 @@ export class ClientTable {
     this.refusals += 1
     row.refused += 1
     row.limit = limit
-    if (row.refused > 1 || this.#lines >= LISTED_MAX) return
-    this.#lines += 1
+    if (row.refused > 1 || this.#linesLogged >= LISTED_MAX) return
+    this.#linesLogged += 1
     this.#log.warn(
       { client: row.address, user: row.user, limit },
       'a limit refuses this client: see "muster status --clients"',
@@ -95,6 +95,6 @@ export class ClientTable {
     this.#previousFromMs = this.#currentFromMs
     this.#current = new Map()
     this.#currentFromMs = performance.now()
-    this.#lines = 0
+    this.#linesLogged = 0
   }
 }

@@ -6,22 +6,22 @@
  */
 import { type ClientSocket, type ClientTable, clientOf } from './client-table.ts'
 
-const SHARE = 1 / 4
+const FAIR_SHARE = 1 / 4
 
-/** Returns the most that all clients together can hold under a limit. Limits in lower layers must allow this much. */
-export function withReserve(max: number): number {
-  return max + Math.ceil(max * SHARE)
+/** Returns the limit plus the quarter by which it may be exceeded. Limits in lower layers must allow this much. */
+export function withHeadroom(max: number): number {
+  return max + Math.ceil(max * FAIR_SHARE)
 }
 
 export class SharedLimit {
   readonly #max: number
-  readonly #share: number
+  readonly #fairShare: number
   readonly #name: string
   readonly #clients: Pick<ClientTable, 'recordRefusal'> | undefined
   readonly #held = new Map<string, number>()
-  #taken = 0
+  #totalHeld = 0
   /** The number of clients that hold more than their share. */
-  #heavy = 0
+  #clientsOverShare = 0
 
   /**
    * @param name The limit's name in docs/limits.md.
@@ -29,14 +29,14 @@ export class SharedLimit {
    */
   constructor(max: number, name = '', clients?: Pick<ClientTable, 'recordRefusal'>) {
     this.#max = max
-    this.#share = Math.ceil(max * SHARE)
+    this.#fairShare = Math.ceil(max * FAIR_SHARE)
     this.#name = name
     this.#clients = clients
   }
 
   /** Returns false if the limit is reached for this client. */
   tryAcquire(socket: ClientSocket, amount = 1): boolean {
-    if (this.#taken + amount > this.#max && !this.#fitsReserve(socket, amount)) {
+    if (this.#totalHeld + amount > this.#max && !this.#mayExceedLimit(socket, amount)) {
       this.#clients?.recordRefusal(socket, this.#name)
       return false
     }
@@ -48,9 +48,9 @@ export class SharedLimit {
     this.#add(socket, -amount)
   }
 
-  #fitsReserve(socket: ClientSocket, amount: number): boolean {
-    const isLight = (this.#held.get(clientOf(socket)) ?? 0) + amount <= this.#share
-    return isLight && this.#heavy > 0 && this.#taken + amount <= withReserve(this.#max)
+  #mayExceedLimit(socket: ClientSocket, amount: number): boolean {
+    const isWithinShare = (this.#held.get(clientOf(socket)) ?? 0) + amount <= this.#fairShare
+    return isWithinShare && this.#clientsOverShare > 0 && this.#totalHeld + amount <= withHeadroom(this.#max)
   }
 
   #add(socket: ClientSocket, amount: number): void {
@@ -59,7 +59,7 @@ export class SharedLimit {
     const after = before + amount
     if (after === 0) this.#held.delete(client)
     else this.#held.set(client, after)
-    this.#heavy += Number(after > this.#share) - Number(before > this.#share)
-    this.#taken += amount
+    this.#clientsOverShare += Number(after > this.#fairShare) - Number(before > this.#fairShare)
+    this.#totalHeld += amount
   }
 }

@@ -17,7 +17,7 @@ const WARNING_INTERVAL_MS = 1000
 const FILES_LEFT_MIN = 4
 
 /** A client's fair share of the limit. At the limit, a client above its share loses its oldest connection to a client below it. */
-const SHARE = 1 / 4
+const FAIR_SHARE = 1 / 4
 
 type ClientConnection = Duplex & ClientSocket
 
@@ -25,13 +25,13 @@ type ClientConnection = Duplex & ClientSocket
 export class ConnectionLimit {
   readonly #connectionsMax: number
   readonly #openFilesMax: number
-  readonly #refused: ThrottledWarning
-  readonly #outOfFiles: ThrottledWarning
-  readonly #failed: ThrottledWarning
+  readonly #refusedWarning: ThrottledWarning
+  readonly #outOfFilesWarning: ThrottledWarning
+  readonly #acceptWarning: ThrottledWarning
   readonly #clients: ClientTable | undefined
   readonly #byClient = new Map<string, Set<ClientConnection>>()
   /** The connections of each client that has more than its share. */
-  readonly #heavy = new Set<Set<ClientConnection>>()
+  readonly #overShare = new Set<Set<ClientConnection>>()
   #open = 0
 
   constructor(
@@ -42,16 +42,16 @@ export class ConnectionLimit {
     this.#clients = clients
     this.#connectionsMax = connectionsMax
     this.#openFilesMax = openFilesMax
-    this.#refused = new ThrottledWarning((refused) => {
+    this.#refusedWarning = new ThrottledWarning((refused) => {
       log.warn({ connectionsMax, refused }, 'connections were refused: the connection limit is reached')
     })
-    this.#outOfFiles = new ThrottledWarning(() => {
+    this.#outOfFilesWarning = new ThrottledWarning(() => {
       log.warn(
         { openFilesMax, connections: this.#open },
         'this process has reached its limit of open files: new connections are reset; raise "ulimit -n" (LimitNOFILE)',
       )
     })
-    this.#failed = new ThrottledWarning((failed, error) => {
+    this.#acceptWarning = new ThrottledWarning((failed, error) => {
       log.warn({ err: error, failed }, 'connections could not be accepted')
     })
   }
@@ -63,40 +63,40 @@ export class ConnectionLimit {
 
   /** Counts a newly accepted connection until it closes, or closes it immediately if there is no capacity. */
   admit(socket: ClientConnection): void {
-    const own = this.#byClient.get(clientOf(socket)) ?? new Set()
+    const clientConnections = this.#byClient.get(clientOf(socket)) ?? new Set()
     if (this.#open >= this.#connectionsMax) {
-      const [heavy = []] = own.size < this.#share ? this.#heavy : []
-      const [evicted = socket] = heavy
+      const [overShare = []] = clientConnections.size < this.#fairShare ? this.#overShare : []
+      const [evicted = socket] = overShare
       this.#forget(evicted)
       evicted.destroy()
-      this.#refused.record()
+      this.#refusedWarning.record()
       this.#clients?.recordRefusal(evicted, 'connectionsMax')
       if (evicted === socket) return
     }
     this.#open += 1
-    this.#byClient.set(clientOf(socket), own.add(socket))
-    if (own.size > this.#share) this.#heavy.add(own)
+    this.#byClient.set(clientOf(socket), clientConnections.add(socket))
+    if (clientConnections.size > this.#fairShare) this.#overShare.add(clientConnections)
     socket.on('close', () => this.#forget(socket))
     // libuv silently resets connections that cannot be accepted for lack of a descriptor. But the kernel assigns the lowest free number, so
     // a descriptor near the limit shows that all lower ones are in use.
-    if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#outOfFiles.record()
+    if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#outOfFilesWarning.record()
   }
 
   #forget(socket: ClientConnection): void {
-    const own = this.#byClient.get(clientOf(socket))
-    if (own?.delete(socket) !== true) return
+    const clientConnections = this.#byClient.get(clientOf(socket))
+    if (clientConnections?.delete(socket) !== true) return
     this.#open -= 1
-    if (own.size <= this.#share) this.#heavy.delete(own)
-    if (own.size === 0) this.#byClient.delete(clientOf(socket))
+    if (clientConnections.size <= this.#fairShare) this.#overShare.delete(clientConnections)
+    if (clientConnections.size === 0) this.#byClient.delete(clientOf(socket))
   }
 
-  get #share(): number {
-    return Math.ceil(this.#connectionsMax * SHARE)
+  get #fairShare(): number {
+    return Math.ceil(this.#connectionsMax * FAIR_SHARE)
   }
 
   /** Reports that a listener failed to accept a connection. */
   onAcceptError(error: Error): void {
-    this.#failed.record(error)
+    this.#acceptWarning.record(error)
   }
 }
 

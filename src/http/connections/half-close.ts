@@ -8,7 +8,7 @@ import type { Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { endAfterResponses } from './pipelining.ts'
 
-/** Keeps `node:http` from ending a connection as soon as the client half-closes it. Call `respondBeforeEnd` for each connection. */
+/** Keeps `node:http` from ending a connection as soon as the client half-closes it. Call `closeAfterLastResponse` for each connection. */
 export function allowHalfClose(server: Server): void {
   Object.assign(server, { httpAllowHalfOpen: true })
 }
@@ -21,7 +21,7 @@ export function allowsHalfClose(server: Server): boolean {
  * Ends a half-closed connection after its last response. `node:http` marks the last response itself, but loses the mark when it writes
  * headers without `Connection`.
  */
-export function respondBeforeEnd(socket: Duplex): void {
+export function closeAfterLastResponse(socket: Duplex): void {
   socket.on('end', () => endAfterResponses(socket))
 }
 
@@ -29,7 +29,7 @@ export function respondBeforeEnd(socket: Duplex): void {
  * For a response that may wait indefinitely: ends the connection when the client stops sending. Until something is written, TCP cannot
  * distinguish a half-closed client from a disconnected one.
  */
-export function endWithClient(response: ServerResponse): void {
+export function closeOnClientEnd(response: ServerResponse): void {
   const { socket } = response.req
   if (socket.readableEnded) {
     socket.end()

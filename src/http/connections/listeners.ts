@@ -11,18 +11,18 @@ import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import type { Log } from '../../platform/logger.ts'
-import { declineUpgrade, resumeAfterOffers } from '../../platform/upgrade-offers.ts'
+import { declineUpgrade, keepParsingAfterUpgradeOffers } from '../../platform/upgrade-offers.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { FallbackServer, FastPathHandler } from '../fast-path/connection.ts'
 import { FastPathConnections } from '../fast-path/connections.ts'
-import { Detour } from '../fast-path/detour.ts'
+import { SlowPathConnection } from '../fast-path/slow-path.ts'
 import type { HttpLimits } from '../limits.ts'
 import { EtcdResponse } from '../response/etcd-response.ts'
 import { logFailures } from '../response/internal-errors.ts'
 import type { HttpListener } from '../routing/request-listener.ts'
 import { ConnectionLimit } from './connection-limit.ts'
-import { allowHalfClose, allowsHalfClose, respondBeforeEnd } from './half-close.ts'
-import { handleParseErrors, httpEvent, reparseConnection } from './parser-fallback.ts'
+import { allowHalfClose, allowsHalfClose, closeAfterLastResponse } from './half-close.ts'
+import { connectionEventName, handleParseErrors, reparseConnection } from './parser-fallback.ts'
 import { serializeRequests } from './pipelining.ts'
 import { RelayedConnection } from './relayed-connection.ts'
 
@@ -48,15 +48,15 @@ export interface ListenersOptions {
   /** Without it, https URLs are not supported. */
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** Handles fast-path requests. Without it, all requests go through `node:http`. */
-  readonly servePlain?: FastPathHandler | undefined
+  readonly serveFastPath?: FastPathHandler | undefined
   /**
    * Whether a client that half-closes its connection still gets its responses. If so, every handler that may wait indefinitely must call
-   * `endWithClient`.
+   * `closeOnClientEnd`.
    */
   readonly supportsHalfClose?: boolean
 }
 
-/** Any number of listeners for one purpose. */
+/** The HTTP servers of one set of URLs, such as the client URLs or the metrics URLs. */
 export class Listeners {
   readonly #listener: HttpListener
   readonly #limits: HttpLimits
@@ -78,14 +78,14 @@ export class Listeners {
     limits,
     log,
     makeSecureServer,
-    servePlain: serveFastPath,
+    serveFastPath,
     supportsHalfClose = false,
   }: ListenersOptions) {
     this.#supportsHalfClose = supportsHalfClose
-    const ordered = serializeRequests(listener, limits.pipelinedMax)
+    const serialized = serializeRequests(listener, limits.pipelinedMax)
     this.#listener = (request, response) => {
-      if (request.socket instanceof Detour) request.socket.trackResponse(response)
-      ordered(request, response)
+      if (request.socket instanceof SlowPathConnection) request.socket.trackResponse(response)
+      serialized(request, response)
     }
     this.#limits = limits
     this.#log = log
@@ -102,10 +102,10 @@ export class Listeners {
   async listen(urls: readonly URL[]): Promise<void> {
     const servers = new Map<URL, Server>()
     try {
-      for (const sharing of byAddress(urls)) {
-        const [url] = sharing
-        const server = this.#makeServer(new Set(sharing.map(({ protocol }) => protocol)))
-        for (const one of sharing) servers.set(one, server)
+      for (const sameAddress of byAddress(urls)) {
+        const [url] = sameAddress
+        const server = this.#makeServer(new Set(sameAddress.map(({ protocol }) => protocol)))
+        for (const one of sameAddress) servers.set(one, server)
         server.listen({ host: url.hostname.replace(/^\[(.*)\]$/, '$1'), port: portOf(url) })
         await once(server, 'listening')
       }
@@ -149,18 +149,18 @@ export class Listeners {
   connect(): Duplex {
     const [server] = this.#servers()
     if (server?.listening !== true) throw new Error('this server serves nobody')
-    const [ours, theirs] = duplexPair()
+    const [serverEnd, clientEnd] = duplexPair()
     // node:http needs this socket method, which closes both directions once all data is written.
-    Object.assign(ours, { destroySoon: () => ours.end(() => ours.destroy()) })
-    this.#inProcess.add(ours)
-    ours.on('close', () => {
-      this.#inProcess.delete(ours)
-      theirs.destroy()
+    Object.assign(serverEnd, { destroySoon: () => serverEnd.end(() => serverEnd.destroy()) })
+    this.#inProcess.add(serverEnd)
+    serverEnd.on('close', () => {
+      this.#inProcess.delete(serverEnd)
+      clientEnd.destroy()
     })
-    theirs.on('close', () => ours.destroy())
-    this.#connections.admit(ours)
-    if (!ours.destroyed) server.emit(httpEvent(server), ours)
-    return theirs
+    clientEnd.on('close', () => serverEnd.destroy())
+    this.#connections.admit(serverEnd)
+    if (!serverEnd.destroyed) server.emit(connectionEventName(server), serverEnd)
+    return clientEnd
   }
 
   /** Stops accepting connections, closes each connection when it becomes idle, and closes the rest after `graceMs`. */
@@ -201,8 +201,8 @@ export class Listeners {
       keepAliveTimeout: 0,
       // request/protocol-checks.ts checks the header instead, and responds as etcd does.
       requireHostHeader: false,
-      maxHeaderSize: limits.headBytesMax,
-      headersTimeout: limits.headMsMax,
+      maxHeaderSize: limits.headerBytesMax,
+      headersTimeout: limits.headersMsMax,
       requestTimeout: limits.requestMsMax,
       connectionsCheckingInterval: limits.timeoutCheckIntervalMs,
       shouldUpgradeCallback: declineUpgrade,
@@ -221,8 +221,8 @@ export class Listeners {
     logFailures(server, this.#log)
     handleParseErrors(server)
     if (this.#supportsHalfClose) allowHalfClose(server)
-    if (this.#supportsHalfClose || this.#fastPath !== undefined) receiveConnections(server, this.#fastPath)
-    else server.on(httpEvent(server), resumeAfterOffers)
+    if (this.#supportsHalfClose || this.#fastPath !== undefined) interceptConnections(server, this.#fastPath)
+    else server.on(connectionEventName(server), keepParsingAfterUpgradeOffers)
     return server
   }
 
@@ -246,16 +246,16 @@ function portOf({ port, protocol }: URL): number {
  * Intercepts new connections before `node:http` gets them, after the TLS handshake if there is one. Allows them to be half-closed, and
  * starts them on the fast path if it is enabled.
  */
-function receiveConnections(server: Server, fastPath: FastPathConnections | undefined): void {
-  const event = httpEvent(server)
+function interceptConnections(server: Server, fastPath: FastPathConnections | undefined): void {
+  const event = connectionEventName(server)
   // On an https server, other listeners inspect each connection first, so the listener of `node:http` is the last one.
   const serve = server.listeners(event).at(event === 'connection' ? 0 : -1) as ((socket: Duplex) => void) | undefined
   assert(serve !== undefined, 'an HTTP server serves connections')
   server.off(event, serve)
   const serveWithNodeHttp = (socket: Duplex): void => {
     serve.call(server, socket)
-    resumeAfterOffers(socket)
-    if (allowsHalfClose(server)) respondBeforeEnd(socket)
+    keepParsingAfterUpgradeOffers(socket)
+    if (allowsHalfClose(server)) closeAfterLastResponse(socket)
   }
   const fallback: FallbackServer = {
     serve: serveWithNodeHttp,

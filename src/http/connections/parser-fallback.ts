@@ -32,9 +32,9 @@ export function handleParseErrors(server: Server): void {
   server.on('clientError', (error: ParseError, socket: Duplex) => {
     // The failed parser keeps running its timeouts and reporting errors.
     if (handedOver.has(socket)) return
-    const retry = rewriteRequest(error, socket)
-    if (retry === undefined) refuseConnection(server, error, socket)
-    else reparseConnection(server, socket, retry)
+    const rewritten = rewriteRequest(error, socket)
+    if (rewritten === undefined) refuseConnection(server, error, socket)
+    else reparseConnection(server, socket, rewritten)
   })
   server.on('connect', (request: IncomingMessage, socket: Duplex, rest: Buffer) => {
     // node:http has removed its own error listener, and an unhandled error would crash the process.
@@ -65,7 +65,7 @@ export function handleParseErrors(server: Server): void {
  * Returns the event on which a server receives connections that are ready for HTTP. For https, that is after the handshake, if one is
  * needed.
  */
-export function httpEvent(server: Server): 'connection' | 'secureConnection' {
+export function connectionEventName(server: Server): 'connection' | 'secureConnection' {
   return server instanceof SecureServer ? 'secureConnection' : 'connection'
 }
 
@@ -85,10 +85,10 @@ function rewriteRequest({ code, rawPacket }: ParseError, socket: Duplex): Buffer
   if (!isKnown && code === 'HPE_INVALID_URL') return undefined
   const version = line.slice(line.lastIndexOf(' '))
   const escaped = target.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
-  const again = `${isKnown ? method : UNSERVED_METHOD} ${escaped}${version}`
+  const rewrittenLine = `${isKnown ? method : UNSERVED_METHOD} ${escaped}${version}`
   // An unchanged line would fail again, in an endless loop.
-  if (again === line) return undefined
-  const head = Buffer.from(again, 'latin1')
+  if (rewrittenLine === line) return undefined
+  const head = Buffer.from(rewrittenLine, 'latin1')
   return Buffer.concat([head, rawPacket.subarray(end + 1)])
 }
 
@@ -104,7 +104,7 @@ export function reparseConnection(server: Server, socket: Duplex, first: Buffer)
   const close = (): void => void relayed.destroy()
   base.on('close', close).off('error', ignore).on('error', ignore)
   relayed.on('close', () => base.off('close', close))
-  server.emit(httpEvent(server), relayed)
+  server.emit(connectionEventName(server), relayed)
 }
 
 function ignore(): void {}

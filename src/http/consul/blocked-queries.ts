@@ -9,13 +9,13 @@ import { HttpError } from '../routing/errors.ts'
 
 interface WaitOptions {
   readonly response: ServerResponse
-  readonly ms: number
+  readonly timeoutMs: number
   /**
    * Calls `check` whenever the result may have changed.
    * @returns A function that unsubscribes.
    */
   listen(check: () => void): () => void
-  isDue(): boolean
+  shouldReturn(): boolean
 }
 
 export class BlockedQueries {
@@ -39,34 +39,34 @@ export class BlockedQueries {
   }
 
   /** Checks whether the member is still up to date. One change may wake more queries than may be in flight, so they share one check. */
-  confirm(member: Pick<MemberPort, 'healthy'>): Promise<boolean> {
+  confirmUpToDate(member: Pick<MemberPort, 'checkLeader'>): Promise<boolean> {
     this.#confirming ??= new Promise((done) => {
       setImmediate(() => {
         this.#confirming = undefined
-        member.healthy(done)
+        member.checkLeader(done)
       })
     })
     return this.#confirming
   }
 
-  /** Releases every query that is due. */
+  /** Releases every query that should now return. */
   checkAll(): void {
     for (const check of this.#checks) check()
   }
 
   /**
-   * Waits until `isDue` returns true, the timeout expires, the client disconnects or the server shuts down.
+   * Waits until `shouldReturn` is true, the timeout expires, the client disconnects or the server shuts down.
    *
    * @throws HttpError
    */
-  wait({ response, ms, listen, isDue }: WaitOptions): Promise<void> {
+  wait({ response, timeoutMs, listen, shouldReturn }: WaitOptions): Promise<void> {
     if (this.#isEnded || response.destroyed) return Promise.resolve()
     if (!this.#limit.tryAcquire(response.req.socket)) {
       throw new HttpError(429, 'too many queries wait at this member: ask another one, or raise --max-watchers')
     }
     const { promise, resolve } = Promise.withResolvers<void>()
     const check = (): void => {
-      if (this.#isEnded || isDue()) finish()
+      if (this.#isEnded || shouldReturn()) finish()
     }
     const finish = (): void => {
       clearTimeout(timer)
@@ -76,7 +76,7 @@ export class BlockedQueries {
       this.#limit.release(response.req.socket)
       resolve()
     }
-    const timer = setTimeout(finish, ms)
+    const timer = setTimeout(finish, timeoutMs)
     response.on('close', finish)
     const stopListening = listen(check)
     this.#checks.add(check)

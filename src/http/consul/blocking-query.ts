@@ -11,7 +11,7 @@ import type { Caller } from '../access/caller.ts'
 import type { Guard } from '../access/guard.ts'
 import { type AccessDenial, rejectionOf } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import { endWithClient } from '../connections/half-close.ts'
+import { closeOnClientEnd } from '../connections/half-close.ts'
 import type { ClusterRefusal, MemberPort } from '../ports.ts'
 import type { BodyKey } from '../response/body-cache.ts'
 import { HttpError } from '../routing/errors.ts'
@@ -28,7 +28,7 @@ const RENDER_ATTEMPTS_MAX = 10
 export interface QueryDependencies {
   readonly member: MemberPort
   readonly guard: Guard
-  readonly waiters: BlockedQueries
+  readonly blockedQueries: BlockedQueries
   readonly bodies: SharedBodies
   readonly inFlight: SharedLimit
 }
@@ -64,16 +64,16 @@ export interface QueryResult extends BodyKey {
   headOf(bodyBytes: number): ResponseHead
 }
 
-export const JSON_HEAD: ResponseHead = { status: 200, pairs: ['Content-Type', 'application/json'] }
+export const JSON_HEAD: ResponseHead = { status: 200, headers: ['Content-Type', 'application/json'] }
 
 /** @throws HttpError */
 export async function serveQuery(
-  parts: QueryDependencies,
+  deps: QueryDependencies,
   subject: QuerySubject,
   query: ConsulQuery,
   reply: FastifyReply,
 ): Promise<void> {
-  const { member, guard } = parts
+  const { member, guard } = deps
   const { raw: response, request } = reply
   const { store } = member
   const currentView = async (): Promise<AuthorizedView> => {
@@ -86,21 +86,27 @@ export async function serveQuery(
       (store.auth.index === caller.authIndex || permissionsIndex(store, guard.records, caller) <= caller.authIndex)
     return { ...subject.viewOf(caller), isAuthorized }
   }
-  let isFresh = await catchUp(parts, query, request)
+  let isFresh = await catchUp(deps, query, request)
   let view = await currentView()
 
-  // A client whose index a forced recovery has skipped may have seen changes that no longer exist.
-  const indexNow = (): number => Math.max(view.index(), store.gapAround(query.index) ?? 0)
+  // A forced recovery skips a range of store indexes. A client with an index in that range may have seen changes that no longer exist.
+  const indexNow = (): number => Math.max(view.index(), store.indexGapEnd(query.index) ?? 0)
   // An index from another cluster, or from before a restore, would not be reached for a long time, so do not wait for it.
-  const isForeign = isFresh && query.index > store.storeIndex
-  if (indexNow() <= query.index && !isForeign) {
-    const isDue = (): boolean => indexNow() > query.index || member.freshness.isStale || !request.permit.isValid()
-    endWithClient(response)
-    await parts.waiters.wait({ response, ms: query.waitMs * (1 + JITTER * Math.random()), listen: view.listen, isDue })
+  const isUnknownIndex = isFresh && query.index > store.storeIndex
+  if (indexNow() <= query.index && !isUnknownIndex) {
+    const shouldReturn = (): boolean =>
+      indexNow() > query.index || member.freshness.isStale || !request.permit.isValid()
+    closeOnClientEnd(response)
+    await deps.blockedQueries.wait({
+      response,
+      timeoutMs: query.waitMs * (1 + JITTER * Math.random()),
+      listen: view.listen,
+      shouldReturn,
+    })
     if (response.destroyed) return
-    isFresh = query.consistency !== 'stale' && (await parts.waiters.confirm(member))
+    isFresh = query.consistency !== 'stale' && (await deps.blockedQueries.confirmUpToDate(member))
     const needsConfirmation = query.consistency === 'consistent' || member.freshness.ageMs > query.ageMsMax
-    if (!isFresh && needsConfirmation) isFresh = await catchUp(parts, query, request)
+    if (!isFresh && needsConfirmation) isFresh = await catchUp(deps, query, request)
     view = await currentView()
   }
   // The permission may have just been granted through another member.
@@ -113,7 +119,7 @@ export async function serveQuery(
     const changedAt = indexNow()
     // Another member may have returned a later index for the same result. Clients start over if the index goes backwards.
     const index = query.index > store.storeIndex ? changedAt : Math.max(changedAt, query.index)
-    if (await send(parts, view, { index, isFresh }, reply)) return
+    if (await send(deps, view, { index, isFresh }, reply)) return
     view = await currentView()
   }
   throw new HttpError(429, 'your rights keep changing while the answer is rendered: retry later')
@@ -127,7 +133,7 @@ function send(
   reply: FastifyReply,
 ): Promise<boolean> {
   const result = resultOf()
-  const consulPairs = [
+  const consulHeaders = [
     ...['X-Consul-Index', `${index}`],
     ...['X-Consul-Effective-Consistency', isFresh ? 'consistent' : 'stale'],
     // Go's client fails without these two.
@@ -135,8 +141,8 @@ function send(
     ...['X-Consul-Lastcontact', `${isFresh ? 0 : member.freshness.ageMs}`],
   ]
   const headOf = (bodyBytes: number): ResponseHead => {
-    const { status, pairs } = result.headOf(bodyBytes)
-    return { status, pairs: [...pairs, ...consulPairs] }
+    const { status, headers } = result.headOf(bodyBytes)
+    return { status, headers: [...headers, ...consulHeaders] }
   }
   return new Promise((done, fail) => bodies.send(result, result.render, { reply, headOf, isAuthorized, done, fail }))
 }
@@ -157,7 +163,7 @@ async function catchUp(
     throw new HttpError(429, 'too many requests are in flight at this member: retry later')
   try {
     if (consistency !== 'consistent') {
-      const isFresh = await new Promise<boolean>((done) => member.healthy(done))
+      const isFresh = await new Promise<boolean>((done) => member.checkLeader(done))
       if (isFresh || member.freshness.ageMs <= ageMsMax) return isFresh
     }
     const refusal = await new Promise<ClusterRefusal | AccessDenial | undefined>((done) => permit.quorumRead(done))

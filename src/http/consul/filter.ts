@@ -72,37 +72,37 @@ class FilterParser {
 
   #or(depth: number): Predicate {
     const parts = [this.#and(depth)]
-    while (this.#skip('or')) parts.push(this.#and(depth))
+    while (this.#accept('or')) parts.push(this.#and(depth))
     return (instance) => parts.some((part) => part(instance))
   }
 
   #and(depth: number): Predicate {
     const parts = [this.#term(depth)]
-    while (this.#skip('and')) parts.push(this.#term(depth))
+    while (this.#accept('and')) parts.push(this.#term(depth))
     return (instance) => parts.every((part) => part(instance))
   }
 
   #term(depth: number): Predicate {
     if (depth > DEPTH_MAX) throw invalidFilterError(`at most ${DEPTH_MAX} levels of nesting are allowed`)
-    if (this.#skip('not')) return not(this.#term(depth + 1))
-    if (!this.#skip('(')) return this.#comparison()
+    if (this.#accept('not')) return not(this.#term(depth + 1))
+    if (!this.#accept('(')) return this.#comparison()
     const inner = this.#or(depth + 1)
-    if (!this.#skip(')')) throw unexpectedTokenError('")"', this.#tokens[0])
+    if (!this.#accept(')')) throw unexpectedTokenError('")"', this.#tokens[0])
     return inner
   }
 
   #comparison(): Predicate {
     const left = this.#tokens.shift()
-    if (this.#skip('==')) return compare(left, 'equals', this.#tokens.shift())
-    if (this.#skip('!=')) return not(compare(left, 'equals', this.#tokens.shift()))
-    const isNegated = this.#skip('not')
+    if (this.#accept('==')) return compare(left, 'equals', this.#tokens.shift())
+    if (this.#accept('!=')) return not(compare(left, 'equals', this.#tokens.shift()))
+    const isNegated = this.#accept('not')
     const [operator, right] = this.#tokens.splice(0, 2)
     if (operator !== 'in' && operator !== 'contains') throw unexpectedTokenError('==, !=, in or contains', operator)
     const predicate = operator === 'in' ? compare(right, 'contains', left) : compare(left, 'contains', right)
     return isNegated ? not(predicate) : predicate
   }
 
-  #skip(token: string): boolean {
+  #accept(token: string): boolean {
     return this.#tokens[0] === token && this.#tokens.shift() !== undefined
   }
 }
@@ -113,11 +113,11 @@ function compare(selector: string | undefined, operator: 'equals' | 'contains', 
   const field = ALIASES.get(spelled) ?? spelled
   const key = indexed === undefined ? dotted : literal(indexed)
   const value = literal(token)
-  const fits = (text = ''): boolean => (operator === 'equals' ? text === value : text.includes(value))
+  const matchesValue = (text = ''): boolean => (operator === 'equals' ? text === value : text.includes(value))
   const [name, labels] = [STRING_SELECTORS.get(field), MAP_SELECTORS.get(field)]
   if (labels && key !== undefined)
-    return (instance) => Object.hasOwn(labels(instance), key) && fits(labels(instance)[key])
-  if (name && key === undefined) return (instance) => fits(name(instance))
+    return (instance) => Object.hasOwn(labels(instance), key) && matchesValue(labels(instance)[key])
+  if (name && key === undefined) return (instance) => matchesValue(name(instance))
   if (key !== undefined || (!labels && field !== 'ServiceTags'))
     throw unexpectedTokenError(`one of ${[...ALIASES.values()].join(', ')}`, selector)
   if (operator === 'equals') throw invalidFilterError(`${spelled} has several values: use in or contains`)

@@ -13,7 +13,7 @@ import { covers, type KeyRange } from './key-range.ts'
 
 /** Returns the parts of the requested range that the caller may read. They do not overlap. */
 export function readableRanges(records: AuthRecords, caller: Caller, requested: KeyRange): readonly KeyRange[] {
-  if (caller.identity === 'unchecked') return [requested]
+  if (caller.identity === 'authDisabled') return [requested]
   if (!requested.isPrefix) return mayAccess(caller, 'read', requested.path) ? [requested] : []
   const granted = rolesOf(caller)
     .flatMap((name) => records.role(name)?.permissions.kv.read ?? [])
@@ -30,17 +30,17 @@ export function readableRanges(records: AuthRecords, caller: Caller, requested: 
 
 /**
  * Returns a store index since which the caller's permissions have not changed. Changes to other users and new tokens do not advance it,
- * because Spring reloads at every new index.
+ * because Spring Cloud Consul reloads its configuration at every new index.
  */
 export function permissionsIndex({ auth }: StoreView, records: AuthRecords, caller: Caller): number {
   const { user } = caller
   const roles = rolesOf(caller).filter((name) => !records.isBuiltIn(name))
-  const indexes = roles.map((name) => auth.writtenAt(`roles/${name}`))
-  if (user !== undefined) indexes.push(auth.writtenAt(`users/${user.user}`))
+  const indexes = roles.map((name) => auth.modifiedIndexOf(`roles/${name}`))
+  if (user !== undefined) indexes.push(auth.modifiedIndexOf(`users/${user.user}`))
   // A missing record may have been removed by the last change.
   return indexes.reduce<number>(
     (latest, index) => Math.max(latest, index ?? records.index),
-    auth.writtenAt('enabled') ?? 0,
+    auth.modifiedIndexOf('enabled') ?? 0,
   )
 }
 

@@ -6,7 +6,7 @@
 
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { Node } from '../../store/tree/node.ts'
-import { isClean, parentPath } from '../../store/tree/path.ts'
+import { isCanonicalPath, parentPath } from '../../store/tree/path.ts'
 
 /** One key, or all keys that begin with `path`. */
 export interface KeyRange {
@@ -25,7 +25,7 @@ export function covers({ path, isPrefix }: KeyRange, key: string): boolean {
 
 /** Also returns undefined for a path that no node can have, such as `/app/`. */
 export function nodeAt(tree: Keyspace, path: string): Node | undefined {
-  return isClean(path) ? tree.find(path) : undefined
+  return isCanonicalPath(path) ? tree.find(path) : undefined
 }
 
 /** Yields the topmost keys and directories of a range, without their descendants, in no particular order. */

@@ -10,7 +10,7 @@ import { sortListing } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { ROOT } from '../../store/tree/path.ts'
 import type { Caller } from '../access/caller.ts'
-import { TEXT_PAIRS } from '../response/send.ts'
+import { TEXT_HEADERS } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { JSON_HEAD, type QueryResult, type QuerySubject, type SubjectView } from './blocking-query.ts'
@@ -23,9 +23,9 @@ import type { ResponseHead } from './shared-bodies.ts'
 
 export const KV_FILTERS: readonly FilterParam[] = ['recurse', 'keys', 'separator', 'raw']
 
-const MISSING_HEAD: ResponseHead = { status: 404, pairs: [] }
-/** The console has the same origin, so a browser must never take a value for a page or a script. */
-const RAW_HEAD: ResponseHead = { status: 200, pairs: [...TEXT_PAIRS, 'Content-Security-Policy', 'sandbox'] }
+const MISSING_HEAD: ResponseHead = { status: 404, headers: [] }
+/** The web console has the same origin, so a browser must never interpret a value as a page or a script. */
+const RAW_HEAD: ResponseHead = { status: 200, headers: [...TEXT_HEADERS, 'Content-Security-Policy', 'sandbox'] }
 /** The memory per key during sorting, when three arrays refer to it. */
 const SORTED_KEY_BYTES = 24
 
@@ -42,12 +42,12 @@ interface KvRequest extends KeyRange {
  * @throws HttpError
  */
 export function keysSubject(
-  parts: KvDependencies,
+  deps: KvDependencies,
   key: string,
   params: URLSearchParams,
   query: ConsulQuery,
 ): QuerySubject {
-  const { member, guard, keyIndexes } = parts
+  const { member, guard, keyIndexes } = deps
   const request = parseKvRequest(key, params)
   const viewOf = (caller: Caller): SubjectView => {
     const ranges = readableRanges(guard.records, caller, request)
@@ -60,7 +60,7 @@ export function keysSubject(
       result: () => ({
         resource: JSON.stringify([request, ranges, query.isPretty]),
         version: `${keysIndex()}`,
-        ...contentOf(parts, request, ranges, query),
+        ...contentOf(deps, request, ranges, query),
       }),
     }
   }
@@ -77,7 +77,7 @@ function parseKvRequest(key: string, params: URLSearchParams): KvRequest {
 }
 
 function contentOf(
-  parts: KvDependencies,
+  deps: KvDependencies,
   request: KvRequest,
   ranges: readonly KeyRange[],
   query: ConsulQuery,
@@ -88,12 +88,12 @@ function contentOf(
     throw new HttpError(403, 'Permission denied: give a token whose user may read this key')
   }
   if (request.form === 'raw') {
-    const value = nodeAt(parts.member.store.tree, request.path)?.value
+    const value = nodeAt(deps.member.store.tree, request.path)?.value
     return { render: () => [value ?? ''], headOf: () => (value === undefined ? MISSING_HEAD : RAW_HEAD) }
   }
   return {
     render: (reserve) => {
-      const nodes = collectKeys(parts, request, ranges)
+      const nodes = collectKeys(deps, request, ranges)
       reserve(nodes.length * SORTED_KEY_BYTES)
       const alwaysExists = request.form === 'names' && request.path === ROOT
       return nodes.length > 0 || alwaysExists ? renderArray(nodes, request, query) : []
@@ -130,7 +130,7 @@ function* keysIn(tree: Keyspace, range: KeyRange, separator: string): Generator<
 }
 
 function* renderArray(nodes: readonly Node[], request: KvRequest, query: ConsulQuery): Generator<string, void, void> {
-  const listing = { nodes, below: undefined }
+  const listing = { nodes, subdirectories: undefined }
   for (const _ of sortListing(listing)) yield ''
   let last: string | undefined
   yield '['

@@ -5,9 +5,9 @@
  */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { UNCONFIRMED_PAIRS } from '../access/denial.ts'
+import { UNCONFIRMED_HEADERS } from '../access/denial.ts'
 import { UNCONFIRMED_TEXT } from '../keys/responses.ts'
-import { JSON_TYPE, TEXT_PAIRS } from '../response/send.ts'
+import { JSON_TYPE, TEXT_HEADERS } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_ANYONE, queryOf, wildcardOf } from '../routing/declarations.ts'
 import { AccessUnconfirmed, HttpError, Rejection } from '../routing/errors.ts'
@@ -23,7 +23,7 @@ import { tokenToAuthorization } from './service-access.ts'
 import { ServiceSubjects } from './services.ts'
 import { SharedBodies } from './shared-bodies.ts'
 
-type ConsulContext = RouteContext & ConsulSources & Pick<QueryDependencies, 'waiters'>
+type ConsulContext = RouteContext & ConsulSources & Pick<QueryDependencies, 'blockedQueries'>
 
 const FOR_READERS = { config: { access: 'reader', bodyBytesMax: 0 } } as const
 
@@ -57,13 +57,13 @@ const LOGIN_ERRORS: Readonly<Record<string, { readonly status: number; readonly 
   passwordsWaitingMax: { status: 429, message: 'too many logins are queued: retry later' },
 }
 
-const UNCONFIRMED = { status: 500, pairs: [...TEXT_PAIRS, ...UNCONFIRMED_PAIRS], body: `${UNCONFIRMED_TEXT}.\n` }
+const UNCONFIRMED = { status: 500, headers: [...TEXT_HEADERS, ...UNCONFIRMED_HEADERS], body: `${UNCONFIRMED_TEXT}.\n` }
 
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
-  const parts = { ...context, bodies: new SharedBodies(context, () => context.catalog.onIncomplete('consul')) }
+  const deps = { ...context, bodies: new SharedBodies(context, () => context.catalog.onIncomplete('consul')) }
   const services = new ServiceSubjects(context)
-  const read = (request: FastifyRequest, filters: readonly FilterParam[]): ConsulQuery =>
+  const parseQuery = (request: FastifyRequest, filters: readonly FilterParam[]): ConsulQuery =>
     parseConsulQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)
 
   app.addHook('onRequest', tokenToAuthorization)
@@ -71,7 +71,7 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
     if (error instanceof AccessUnconfirmed) return replyWithError(reply, UNCONFIRMED)
     if (!(error instanceof HttpError)) throw error
     const { status, message } = (error instanceof Rejection && LOGIN_ERRORS[error.reason]) || error
-    replyWithError(reply, { status, pairs: TEXT_PAIRS, body: `${message}.\n` })
+    replyWithError(reply, { status, headers: TEXT_HEADERS, body: `${message}.\n` })
   })
   app.setNotFoundHandler(({ url }, reply) => {
     const [, hint] = Object.entries(UNSUPPORTED_PATH_HINTS).find(([start]) => url.startsWith(`/v1/${start}`)) ?? []
@@ -82,18 +82,18 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
     app.get(path, FOR_READERS, (request, reply) => {
       const rest = wildcardOf(request) ?? ''
       const listing = listingOf(rest)
-      const query = read(request, listing.filters)
-      return serveQuery(parts, services.subjectOf(path + rest, listing, query), query, reply)
+      const query = parseQuery(request, listing.filters)
+      return serveQuery(deps, services.subjectOf(path + rest, listing, query), query, reply)
     })
   }
-  app.get('/kv/*', { config: { ...FOR_READERS.config, passesOtherMethods: true } }, (request, reply) => {
+  app.get('/kv/*', { config: { ...FOR_READERS.config, skipsMethodNotAllowed: true } }, (request, reply) => {
     const params = new URLSearchParams(queryOf(request))
     const query = parseConsulQuery(params, KV_FILTERS, context.datacenter)
-    return serveQuery(parts, keysSubject(context, wildcardOf(request) ?? '', params, query), query, reply)
+    return serveQuery(deps, keysSubject(context, wildcardOf(request) ?? '', params, query), query, reply)
   })
   for (const [path, bodyOf] of Object.entries(CLUSTER_ENDPOINTS)) {
     app.get(path, FOR_ANYONE, (request, reply) => {
-      reply.type(JSON_TYPE).send(`${jsonText(bodyOf(context), read(request, []))}\n`)
+      reply.type(JSON_TYPE).send(`${jsonText(bodyOf(context), parseQuery(request, []))}\n`)
     })
   }
 }

@@ -19,7 +19,7 @@ const UNRESTRICTED: ServiceAccess = { key: '', mayRead: () => true }
 
 /** @param directory The directory that contains all services. */
 export function serviceAccessOf(caller: Caller, directory: string): ServiceAccess {
-  if (caller.identity === 'unchecked') return UNRESTRICTED
+  if (caller.identity === 'authDisabled') return UNRESTRICTED
   // A guest may be allowed to list a directory but not its hidden records, which these responses include.
   const mayRead = (name: string): boolean =>
     mayAccess(caller, 'read', `${directory}/${name}`, true) &&

@@ -15,24 +15,24 @@ import { type ServiceAccess, serviceAccessOf } from './service-access.ts'
 type CatalogDependencies = ConsulSources & { readonly member: MemberPort }
 
 export class ServiceSubjects {
-  readonly #parts: CatalogDependencies
+  readonly #deps: CatalogDependencies
   /** The listeners by service name. The key undefined holds the listeners for all services. */
   readonly #byName = new Map<string | undefined, Set<() => void>>()
   #stopListening: (() => void) | undefined
 
-  constructor(parts: CatalogDependencies) {
-    this.#parts = parts
+  constructor(deps: CatalogDependencies) {
+    this.#deps = deps
   }
 
   /** @param path The request's path. */
   subjectOf(path: string, listing: CatalogListing, query: ConsulQuery): QuerySubject {
-    const { catalog, datacenter, member } = this.#parts
+    const { catalog, datacenter, member } = this.#deps
     const { name } = listing
     const onTagsLeftOut = (): void => catalog.onIncomplete('tags')
     const viewOf = (caller: Caller): SubjectView => {
       const access = serviceAccessOf(caller, catalog.directory)
       const isDenied = name !== undefined && !access.mayRead(name)
-      const audience = name === undefined ? access.key : isDenied
+      const accessKey = name === undefined ? access.key : isDenied
       const ownIndex = (): number => (name === undefined ? catalog.index : catalog.indexOf(name))
       return {
         isDenied,
@@ -41,7 +41,7 @@ export class ServiceSubjects {
         result: () => ({
           resource: JSON.stringify([
             path,
-            audience,
+            accessKey,
             query.tags,
             query.filter?.text,
             query.isPassingOnly,
@@ -58,7 +58,7 @@ export class ServiceSubjects {
   }
 
   #listen(name: string | undefined, onChange: () => void): () => void {
-    if (this.#byName.size === 0) this.#stopListening = this.#parts.catalog.listen((names) => this.#wake(names))
+    if (this.#byName.size === 0) this.#stopListening = this.#deps.catalog.listen((names) => this.#wake(names))
     const waiting = this.#byName.get(name) ?? new Set()
     this.#byName.set(name, waiting.add(onChange))
     return () => {

@@ -8,13 +8,13 @@
 
 import type { FastifyReply } from 'fastify'
 import { unpooled } from '../../platform/unpooled.ts'
-import type { HeaderPairs } from '../access/cors.ts'
+import type { HeaderList } from '../access/cors.ts'
 import type { ClientSocket } from '../clients/client-table.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { TimeSlicer } from '../keys/time-slicer.ts'
 import type { HttpLimits } from '../limits.ts'
 import { BodyCache, type BodyKey } from '../response/body-cache.ts'
-import { closeIfUnread, LARGE_BYTES, sendHead } from '../response/send.ts'
+import { closeIfUnread, LARGE_BODY_BYTES, sendHead } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 
@@ -29,7 +29,7 @@ export type RenderBody = (reserve: (bytes: number) => void) => Iterable<string>
 
 export interface ResponseHead {
   readonly status: number
-  readonly pairs: HeaderPairs
+  readonly headers: HeaderList
 }
 
 export interface BodyReceiver {
@@ -66,18 +66,18 @@ interface SharedBody {
 }
 
 export class SharedBodies {
-  readonly #slices: TimeSlicer
+  readonly #slicer: TimeSlicer
   readonly #limits: HttpLimits
   readonly #bodies = new Map<string, SharedBody>()
   readonly #memory: SharedLimit
   readonly #cache: BodyCache<RenderedBody>
   readonly #onRefusal: () => void
 
-  constructor({ slices, limits, createLimit }: RouteContext, onRefusal: () => void) {
+  constructor({ slicer, limits, createLimit }: RouteContext, onRefusal: () => void) {
     this.#onRefusal = onRefusal
     this.#memory = createLimit('catalogBytesMax')
-    this.#cache = new BodyCache(limits.keptBytesMax)
-    this.#slices = slices
+    this.#cache = new BodyCache(limits.bodyCacheBytesMax)
+    this.#slicer = slicer
     this.#limits = limits
   }
 
@@ -86,7 +86,7 @@ export class SharedBodies {
     if (receiver.reply.raw.destroyed) return
     const cached = this.#cache.find(bodyKey)
     // The kernel accepts a body this small in one write. So it needs no reservation, like the response for a single key.
-    if (cached !== undefined && cached.bytes <= LARGE_BYTES && this.#writeAtOnce(cached, receiver)) return
+    if (cached !== undefined && cached.bytes <= LARGE_BODY_BYTES && this.#writeNow(cached, receiver)) return
     const key = `${bodyKey.version} ${bodyKey.resource}`
     const body = this.#bodies.get(key) ?? this.#begin(bodyKey, cached ?? render, receiver.reply.request.socket)
     this.#bodies.set(key, body)
@@ -97,13 +97,13 @@ export class SharedBodies {
     })
     body.waiting.add(receiver)
     if (body.waiting.size > 1) return
-    const work = (pause: () => boolean): boolean => this.#work(key, body, pause)
-    if (!this.#slices.runNow(work)) this.#slices.add(work)
+    const work = (shouldYield: () => boolean): boolean => this.#work(key, body, shouldYield)
+    if (!this.#slicer.runNow(work)) this.#slicer.add(work)
   }
 
   /** Returns false if this event loop iteration has used up its time slice. */
-  #writeAtOnce(body: RenderedBody, receiver: BodyReceiver): boolean {
-    return this.#slices.runNow(() => {
+  #writeNow(body: RenderedBody, receiver: BodyReceiver): boolean {
+    return this.#slicer.runNow(() => {
       this.#write(body, receiver)
       return true
     })
@@ -126,11 +126,11 @@ export class SharedBodies {
     return body
   }
 
-  #work(key: string, body: SharedBody, pause: () => boolean): boolean {
+  #work(key: string, body: SharedBody, shouldYield: () => boolean): boolean {
     try {
       while (body.source !== undefined && body.refCount > 0) {
         this.#renderNext(body, body.source)
-        if (pause()) return false
+        if (shouldYield()) return false
       }
     } catch (error) {
       this.#release(key, body)
@@ -140,7 +140,7 @@ export class SharedBodies {
     for (const receiver of body.waiting) {
       body.waiting.delete(receiver)
       this.#write(body, receiver)
-      if (pause()) break
+      if (shouldYield()) break
     }
     return body.waiting.size === 0
   }
@@ -175,8 +175,8 @@ export class SharedBodies {
     const response = reply.hijack().raw
     done(true)
     if (response.destroyed) return
-    const { status, pairs } = headOf(bytes)
-    sendHead(response, status, [...pairs, 'Content-Length', `${bytes}`])
+    const { status, headers } = headOf(bytes)
+    sendHead(response, status, [...headers, 'Content-Length', `${bytes}`])
     for (const chunk of chunks.slice(0, -1)) response.write(chunk)
     response.end(chunks.at(-1))
     closeIfUnread(response, this.#limits.stallMsMax)

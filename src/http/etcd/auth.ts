@@ -18,8 +18,8 @@ import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, FOR_ANYONE, FOR_ROOT, queryOf } from '../routing/declarations.ts'
-import { HttpError, rewordRejections } from '../routing/errors.ts'
-import { markStaleReads, replyNotAllowed, replyNotFound, stream } from '../routing/reply.ts'
+import { HttpError, translateRejections } from '../routing/errors.ts'
+import { markStaleReads, replyNotAllowed, replyNotFound, withRawResponse } from '../routing/reply.ts'
 import {
   decodeRole,
   decodeUser,
@@ -42,17 +42,21 @@ interface NamedRoute {
 }
 
 export async function authRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
-  const { member, guard, slices, limits } = context
+  const { member, guard, slicer, limits } = context
   const { records } = guard
-  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new SharedLimit(BODIES_BYTES_MAX) } as const
+  const config = {
+    access: 'root',
+    bodyBytesMax: BODY_BYTES_MAX,
+    bodyBudget: new SharedLimit(BODIES_BYTES_MAX),
+  } as const
   const listings = new SharedLimit(LISTINGS_MAX)
   const list = (reply: FastifyReply, chunks: Chunks): void => {
     checkQuery(reply.request)
     if (!listings.tryAcquire(reply.request.socket))
       throw new HttpError(503, 'too many listings of users and roles at a time')
-    const pairs = ['Content-Type', JSON_TYPE, 'X-Etcd-Cluster-Id', member.clusterId]
-    const options = { pairs, slices, stallMsMax: limits.stallMsMax, isSmall: false }
-    stream(reply, (response) => {
+    const headers = ['Content-Type', JSON_TYPE, 'X-Etcd-Cluster-Id', member.clusterId]
+    const options = { headers, slicer, stallMsMax: limits.stallMsMax, mayStartNow: false }
+    withRawResponse(reply, (response) => {
       const checkAccess = guard.streams.track(response, reply.request.permit)
       sendChunks(response, whileAuthorized(chunks, checkAccess), options, () => listings.release(reply.request.socket))
     })
@@ -114,7 +118,7 @@ function addEtcdHooks(app: FastifyInstance, clusterId: string): void {
     if (/^\/v2\/auth\/(users|roles)\//.test(url)) throw new HttpError(400, 'Invalid path')
     replyNotFound(reply)
   })
-  rewordRejections(app, ({ reason, status }) => {
+  translateRejections(app, ({ reason, status }) => {
     if (reason === 'bodyBytesMax') return new HttpError(status, 'auth: The request body is too large')
     return reason === 'bodiesBytesMax' ? new HttpError(status, 'auth: Too many request bodies at a time') : undefined
   })
@@ -126,8 +130,8 @@ async function changeAsRoot(context: RouteContext, reply: FastifyReply, change: 
   if (result === 'failed') throw new HttpError(500, 'Internal Server Error')
   if (result.kind === 'refused') throw new HttpError(result.status, result.message)
   reply.code(result.status)
-  if (result.shown === undefined) return ''
-  return `${'user' in result.shown ? renderUser(result.shown.user) : renderRole(result.shown.role)}\n`
+  if (result.responseRecord === undefined) return ''
+  return `${'user' in result.responseRecord ? renderUser(result.responseRecord.user) : renderRole(result.responseRecord.role)}\n`
 }
 
 function decodeBody<T>(request: FastifyRequest, decode: (text: string) => T | undefined): T {

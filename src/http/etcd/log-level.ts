@@ -8,7 +8,7 @@ import type { FastifyInstance } from 'fastify'
 import { tryParseJson } from '../../platform/schema.ts'
 import { decodeUtf8 } from '../request/text.ts'
 import { bodyOf } from '../routing/declarations.ts'
-import { HttpError, Rejection, rewordRejections } from '../routing/errors.ts'
+import { HttpError, Rejection, translateRejections } from '../routing/errors.ts'
 import { GO_STRING, goStruct } from './go-struct.ts'
 
 /** A level of our log. */
@@ -46,10 +46,10 @@ export async function logLevelRoutes(
   app: FastifyInstance,
   options: { setLogLevel(level: LocalLogLevel): void },
 ): Promise<void> {
-  rewordRejections(app, ({ reason }) =>
+  translateRejections(app, ({ reason }) =>
     reason === 'unauthorized' ? undefined : new HttpError(400, 'Invalid json body'),
   )
-  const config = { access: 'root', isUnlogged: true, bodyBytesMax: BODY_BYTES_MAX } as const
+  const config = { access: 'root', bypassesRaft: true, bodyBytesMax: BODY_BYTES_MAX } as const
   app.put('/config/local/log', { config }, (request, reply) => {
     const name = tryParseJson(BODY, decodeUtf8(bodyOf(request)))?.level
     if (name === undefined) throw new Rejection('malformed')

@@ -31,7 +31,11 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
   const setHeaders = async (_: FastifyRequest, reply: FastifyReply): Promise<void> => {
     addHeaders(reply.type(JSON_TYPE), identityHeaders(member))
   }
-  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new SharedLimit(BODIES_BYTES_MAX) } as const
+  const config = {
+    access: 'root',
+    bodyBytesMax: BODY_BYTES_MAX,
+    bodyBudget: new SharedLimit(BODIES_BYTES_MAX),
+  } as const
 
   // etcd has one handler for all paths below, with these methods in this order.
   for (const url of ['/v2/members', '/v2/members/*']) {
@@ -44,11 +48,11 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
       if (leader === undefined || member.freshness.isStale) throw new HttpError(503, 'During election')
       return `${renderMember(leader)}\n`
     })
-    app.post(url, { config, preParsing: [setHeaders, checkType] }, async (request, reply) => {
+    app.post(url, { config, preParsing: [setHeaders, checkContentType] }, async (request, reply) => {
       const result = await new Promise<MemberAddResult>((done) =>
         member.memberChanges.add(peerUrlsOf(request), done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'added', result, {
+      auditMemberChange(audit, request, 'added', result, {
         name: result.ok ? result.member.id : undefined,
         peerURLs: peerUrlsOf(request),
       })
@@ -60,18 +64,18 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
       const result = await new Promise<MembershipChangeResult>((done) =>
         member.memberChanges.remove(id, done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'removed', result, { name: id })
+      auditMemberChange(audit, request, 'removed', result, { name: id })
       if (result.ok) return reply.code(204).send('')
       throw result.reason === 'idRemoved'
         ? new HttpError(410, `Member permanently removed: ${id}`)
         : errorOf(result, id)
     })
-    app.put(url, { config, preParsing: [setHeaders, checkId, checkType] }, async (request, reply) => {
+    app.put(url, { config, preParsing: [setHeaders, checkId, checkContentType] }, async (request, reply) => {
       const id = idOf(request)
       const result = await new Promise<MembershipChangeResult>((done) =>
         member.memberChanges.update(id, peerUrlsOf(request), done, request.permit.authorize),
       )
-      auditMembers(audit, request, 'changed', result, { name: id, peerURLs: peerUrlsOf(request) })
+      auditMemberChange(audit, request, 'changed', result, { name: id, peerURLs: peerUrlsOf(request) })
       if (result.ok) return reply.code(204).send('')
       throw errorOf(result, id)
     })
@@ -89,14 +93,14 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
  * Writes a membership change to the audit log. A failed change is logged too, because it may still take effect. A change that was rejected
  * for its id or URL is not.
  */
-export function auditMembers(
+export function auditMemberChange(
   audit: Audit,
   { caller }: FastifyRequest,
   action: 'added' | 'changed' | 'removed',
   result: MembershipChangeResult,
   fields: { readonly name: string | undefined; readonly peerURLs?: readonly string[] },
 ): void {
-  if (result.ok || result.reason === 'failed') audit.action(caller, `member.${action}`, fields, result.ok)
+  if (result.ok || result.reason === 'failed') audit.recordAction(caller, `member.${action}`, fields, result.ok)
 }
 
 async function checkId(request: FastifyRequest, reply: FastifyReply): Promise<void> {
@@ -104,7 +108,7 @@ async function checkId(request: FastifyRequest, reply: FastifyReply): Promise<vo
   else replyNotAllowed(reply, [])
 }
 
-async function checkType({ raw }: FastifyRequest): Promise<void> {
+async function checkContentType({ raw }: FastifyRequest): Promise<void> {
   const given = raw.headers['content-type'] ?? ''
   const semicolon = given.indexOf(';')
   const type = semicolon < 0 ? given : given.slice(0, semicolon).toLowerCase().trim()

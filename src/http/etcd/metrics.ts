@@ -29,7 +29,7 @@ export function registerMemberMetrics(metrics: Metrics, member: MemberPort, watc
   metrics.gauge(
     'etcd_server_proposals_pending',
     'Writes and quorum reads that wait for their answer.',
-    () => member.waiting,
+    () => member.inFlightCount,
   )
   metrics.counter(
     'etcd_server_leader_changes_seen_total',
@@ -55,7 +55,7 @@ export function registerMemberMetrics(metrics: Metrics, member: MemberPort, watc
   metrics.gauge(
     'muster_last_export_timestamp_seconds',
     'When this member last served a full export. 0: not since it started.',
-    () => member.exportedWallMs / 1000,
+    () => member.lastExportWallMs / 1000,
   )
   metrics.gauge('etcd_debugging_store_watchers', 'Watches that wait or stream.', watches)
   metrics.gauge('muster_raft_term', 'The present term.', () => member.raftTerm)

@@ -25,11 +25,11 @@ export function parsePeerUrls(text: string): PeerUrls {
   const urls = body.peerurls?.map((url) => url.trim()) ?? []
   if (urls.length === 0) return { fault: 'no valid URLs given' }
   if (urls.length > URLS_MAX) return { fault: `too many URLs: a member has ${URLS_MAX} at most` }
-  const fault = urls.map(urlFault).find((one) => one !== undefined)
+  const fault = urls.map(validateUrl).find((one) => one !== undefined)
   return fault === undefined ? { urls: urls.sort() } : { fault }
 }
 
-function urlFault(url: string): string | undefined {
+function validateUrl(url: string): string | undefined {
   if (url.length > URL_CHARS_MAX) return `a URL has ${URL_CHARS_MAX} characters at most`
   if (!/^https?:/i.test(url)) return `URL scheme must be http, https, unix, or unixs: ${url}`
   const parts = ORIGIN.exec(url)?.groups

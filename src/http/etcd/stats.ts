@@ -7,19 +7,19 @@ import { jsonString, jsonTime } from '../keys/json.ts'
 import type { FollowerStats, SelfStats } from '../ports.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_OBSERVERS } from '../routing/declarations.ts'
+import { FOR_STATUS_READERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 
 export async function statsRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   // The bodies are sent as strings, because etcd ends them without a line feed.
   app.addHook('onRequest', async (_, reply) => void reply.type(JSON_TYPE))
-  app.get('/v2/stats/self', FOR_OBSERVERS, () => renderSelf(member.selfStats(), member.wallNowMs()))
-  app.get('/v2/stats/leader', FOR_OBSERVERS, () => {
+  app.get('/v2/stats/self', FOR_STATUS_READERS, () => renderSelf(member.selfStats(), member.wallNowMs()))
+  app.get('/v2/stats/leader', FOR_STATUS_READERS, () => {
     const followers = member.leaderStats()
     if (followers === undefined) throw new HttpError(403, 'not current leader')
     return renderLeader(member.memberId, followers)
   })
-  app.get('/v2/stats/store', FOR_OBSERVERS, () => JSON.stringify(member.storeStats()))
+  app.get('/v2/stats/store', FOR_STATUS_READERS, () => JSON.stringify(member.storeStats()))
 }
 
 function renderSelf(stats: SelfStats, wallMs: number): string {

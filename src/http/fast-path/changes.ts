@@ -1,5 +1,6 @@
 /**
- * Serves renewals and event streams on the fast path, since they are the only requests that a fleet of agents sends.
+ * Serves TTL renewals and event streams on the fast path, which bypasses `node:http` and fastify. They are the only requests that a fleet
+ * of agents sends.
  *
  * A malformed or forbidden request is declined, and its fastify route then reports the error.
  */
@@ -10,7 +11,7 @@ import { serveRenewal } from '../changes/renew.ts'
 import { EVENTS, type EventsQuery, RENEW, type RenewBody } from '../changes/schemas.ts'
 import type { FastPathClient } from '../keys/client.ts'
 import { KeyApiError } from '../keys/key-api-error.ts'
-import { type BufferedResponse, errorPairs, successPairs } from '../keys/responses.ts'
+import { type BufferedResponse, errorHeaders, successHeaders } from '../keys/responses.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { Rejection } from '../routing/errors.ts'
@@ -33,7 +34,7 @@ export class FastPathCall extends ClusterCall {
       if (checkRenewal(body) === true) await serveRenewal(this, body as RenewBody, false)
       else this.#client.decline()
     } catch (error) {
-      this.#refuse(error)
+      this.#handleError(error)
     }
   }
 
@@ -41,26 +42,26 @@ export class FastPathCall extends ClusterCall {
     const query: unknown = parseQuery(text)
     if (checkEvents(query) !== true) return this.#client.decline()
     try {
-      streams.start(this.permit, query as EventsQuery, (pairs) => this.#client.open(pairs))
+      streams.start(this.permit, query as EventsQuery, (headers) => this.#client.open(headers))
       this.context.clients.recordRequest(this.#client.socket)
     } catch (error) {
-      this.#refuse(error)
+      this.#handleError(error)
     }
   }
 
-  respondShort(index: number, chunks: Generator<'', string, void>): void {
+  respondBuffered(index: number, chunks: Generator<'', string, void>): void {
     const step = (): boolean => {
       const { done = false, value: body } = chunks.next()
-      if (done) this.#send({ status: 200, pairs: successPairs(this.member, index), body })
+      if (done) this.#send({ status: 200, headers: successHeaders(this.member, index), body })
       return done || this.#client.socket.destroyed
     }
-    if (!step()) this.context.slices.add(step)
+    if (!step()) this.context.slicer.add(step)
   }
 
-  #refuse(error: unknown): void {
+  #handleError(error: unknown): void {
     if (error instanceof Rejection || (error instanceof KeyApiError && error.status === 401)) this.#client.decline()
     else if (error instanceof KeyApiError)
-      this.#send({ status: error.status, pairs: errorPairs(this.member, error.index), body: error.body })
+      this.#send({ status: error.status, headers: errorHeaders(this.member, error.index), body: error.body })
     else this.#client.fail(error)
   }
 

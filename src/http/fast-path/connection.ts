@@ -1,8 +1,8 @@
 /**
- * One connection on the fast path. It handles one request at a time.
+ * One connection on the fast path, which bypasses `node:http` and fastify. It handles one request at a time.
  *
- * A request that `request.ts` recognizes is served directly by `handler.ts`. Any other request takes a detour through `node:http`, after
- * which the connection returns here. If it is unclear where a request ends, the connection is handed to `node:http` permanently.
+ * A request that `request.ts` recognizes is served directly by `handler.ts`. Any other request takes the slow path through `node:http`,
+ * after which the connection returns here. If it is unclear where a request ends, the connection is handed to `node:http` permanently.
  */
 
 import { AssertionError } from 'node:assert'
@@ -13,11 +13,11 @@ import type { Log } from '../../platform/logger.ts'
 import type { FastPathClient } from '../keys/client.ts'
 import type { BufferedResponse, LongLivedResponse } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
-import { Detour } from './detour.ts'
 import { OpenResponse } from './open-response.ts'
-import type { Paced, Pacer } from './pacer.ts'
+import type { PacedResponse, Pacer } from './pacer.ts'
 import { FastPathParser, type FastPathRequest } from './request.ts'
-import { headText, type ResponseRemainder, writeResponse } from './write-response.ts'
+import { SlowPathConnection } from './slow-path.ts'
+import { formatHead, type ResponseRemainder, writeResponse } from './write-response.ts'
 
 export type FastPathHandler = (request: FastPathRequest, client: FastPathClient) => void
 
@@ -25,13 +25,13 @@ export interface FastPathOptions {
   readonly serve: FastPathHandler
   readonly limits: Pick<
     HttpLimits,
-    'bodyBytesMax' | 'headBytesMax' | 'headMsMax' | 'timeoutCheckIntervalMs' | 'stallMsMax'
+    'bodyBytesMax' | 'headerBytesMax' | 'headersMsMax' | 'timeoutCheckIntervalMs' | 'stallMsMax'
   >
   readonly log: Log
 }
 
 export interface ConnectionOwner {
-  readonly parts: FastPathOptions
+  readonly options: FastPathOptions
   readonly pacer: Pacer
   readonly isClosing: boolean
   remove(connection: FastPathConnection): void
@@ -39,8 +39,8 @@ export interface ConnectionOwner {
 
 /** The `node:http` server, which handles everything that the fast path does not. */
 export interface FallbackServer {
-  /** Serves the requests on `detour` as if it were a new connection. */
-  serve(detour: Duplex): void
+  /** Serves the requests on `connection` as if it had just been accepted. */
+  serve(connection: Duplex): void
   /** Takes over the socket permanently, starting with `packet`, which has been read but not served. */
   takeOver(socket: Socket, packet: Buffer): void
   /** Ends a connection that has sent nothing since it was opened. */
@@ -48,38 +48,38 @@ export interface FallbackServer {
 }
 
 /**
- * After this many consecutive detours the connection stays with `node:http`. Such a client, for example one of Consul's API, only pays
- * overhead for the fast path.
+ * After this many consecutive requests on the slow path, the connection stays with `node:http`. For such a client, for example one of
+ * Consul's API, the fast path is only overhead.
  */
-const DETOURS_MAX = 256
+const SLOW_REQUESTS_MAX = 256
 
 const INTERNAL_ERROR: BufferedResponse = {
   status: 500,
-  pairs: ['Content-Type', 'application/json'],
+  headers: ['Content-Type', 'application/json'],
   body: '{"message":"Internal Server Error"}',
 }
 
-export class FastPathConnection implements FastPathClient, Paced {
+export class FastPathConnection implements FastPathClient, PacedResponse {
   readonly socket: Socket
   readonly #owner: ConnectionOwner
   readonly #fallback: FallbackServer
   readonly #parser = new FastPathParser()
   readonly #openedMs = performance.now()
-  #isSilent = true
+  #hasSentNothing = true
   /** Whether a request is in progress. */
   #isBusy = false
   /** Whether the current request has `Connection: close`. */
-  #isLast = false
+  #closesConnection = false
   /** The raw bytes of the current request, kept while it can still be declined. */
   #packet: Buffer | undefined
   /** The response to the current request, while it is queued in the pacer. */
   #pendingResponse: BufferedResponse | undefined
-  #open: OpenResponse | undefined
+  #openResponse: OpenResponse | undefined
   /** A request whose body has not fully arrived. */
   #partialRequest: Buffer | undefined
-  /** Reused for further detours until the next `checkTimeouts`. */
-  #detour: Detour | undefined
-  #consecutiveDetours = 0
+  /** Reused for further slow-path requests until the next `checkTimeouts`. */
+  #slowPath: SlowPathConnection | undefined
+  #consecutiveSlowRequests = 0
 
   constructor(owner: ConnectionOwner, socket: Socket, fallback: FallbackServer) {
     this.#owner = owner
@@ -94,18 +94,21 @@ export class FastPathConnection implements FastPathClient, Paced {
 
   closeIfIdle(): void {
     if (this.#partialRequest !== undefined) this.#handOver(this.#partialRequest)
-    else if (!this.#isBusy && !this.#isSilent) this.socket.destroy()
+    else if (!this.#isBusy && !this.#hasSentNothing) this.socket.destroy()
   }
 
-  /** Called every few seconds. Releases an idle detour, and times out a connection that was opened by `openedMsMin` and has sent nothing. */
+  /**
+   * Called every few seconds. Releases an idle slow-path connection, and times out a connection that was opened by `openedMsMin` and has
+   * sent nothing.
+   */
   checkTimeouts(openedMsMin: number): void {
-    if (this.#detour?.isInUse === false) {
-      this.#detour.release()
-      this.#detour = undefined
+    if (this.#slowPath?.isInUse === false) {
+      this.#slowPath.release()
+      this.#slowPath = undefined
     }
     // Pass a stalled request to `node:http`, which enforces the timeout for bodies.
     if (this.#partialRequest !== undefined) this.#dispatch(this.#partialRequest)
-    if (!this.#isSilent || this.#openedMs > openedMsMin) return
+    if (!this.#hasSentNothing || this.#openedMs > openedMsMin) return
     this.#release()
     this.#fallback.timeOut(this.socket)
   }
@@ -116,7 +119,7 @@ export class FastPathConnection implements FastPathClient, Paced {
     this.#owner.pacer.add(this)
   }
 
-  proceed(): void {
+  flush(): void {
     const response = this.#pendingResponse as BufferedResponse
     this.#pendingResponse = undefined
     try {
@@ -126,23 +129,25 @@ export class FastPathConnection implements FastPathClient, Paced {
     }
   }
 
-  open(pairs: BufferedResponse['pairs']): LongLivedResponse {
+  open(headers: BufferedResponse['headers']): LongLivedResponse {
     this.#packet = undefined
-    this.#open = new OpenResponse(this.socket, headText(200, pairs, this.#isLast), (rest) => this.#send(rest))
-    this.#owner.pacer.add(this.#open)
+    this.#openResponse = new OpenResponse(this.socket, formatHead(200, headers, this.#closesConnection), (rest) =>
+      this.#send(rest),
+    )
+    this.#owner.pacer.add(this.#openResponse)
     if (this.socket.readableEnded) this.#close()
     else this.socket.resume()
-    return this.#open
+    return this.#openResponse
   }
 
   #send(response: BufferedResponse | ResponseRemainder): void {
-    this.#open = undefined
-    this.#consecutiveDetours = 0
+    this.#openResponse = undefined
+    this.#consecutiveSlowRequests = 0
     this.#isBusy = false
     const { socket } = this
     if (socket.destroyed) return
-    this.#write(response, this.#isLast || this.#owner.isClosing)
-    if (this.#isLast || socket.readableEnded) this.#close()
+    this.#write(response, this.#closesConnection || this.#owner.isClosing)
+    if (this.#closesConnection || socket.readableEnded) this.#close()
     else if (this.#owner.isClosing) socket.end()
     else if (socket.isPaused()) this.#onDrain()
   }
@@ -151,33 +156,33 @@ export class FastPathConnection implements FastPathClient, Paced {
     const packet = this.#packet as Buffer
     this.#packet = undefined
     if (this.socket.destroyed) return
-    if (isPermanent || this.#isLast) this.#handOver(packet)
-    else this.#startDetour(packet, 0)
+    if (isPermanent || this.#closesConnection) this.#handOver(packet)
+    else this.#takeSlowPath(packet, 0)
   }
 
   fail(error: unknown): void {
     if (error instanceof AssertionError) throw error
-    this.#owner.parts.log.error({ err: error }, 'a request failed')
-    if (this.#isBusy && this.#open === undefined && !this.socket.destroyed) this.#write(INTERNAL_ERROR, true)
+    this.#owner.options.log.error({ err: error }, 'a request failed')
+    if (this.#isBusy && this.#openResponse === undefined && !this.socket.destroyed) this.#write(INTERNAL_ERROR, true)
     this.socket.destroySoon()
   }
 
   readonly #onData = (packet: Buffer): void => {
-    this.#isSilent = false
-    if (this.#isLast) return
+    this.#hasSentNothing = false
+    if (this.#closesConnection) return
     if (!this.#isBusy)
       this.#dispatch(this.#partialRequest === undefined ? packet : Buffer.concat([this.#partialRequest, packet]))
-    else if (this.#detour?.isInUse === true) this.#detour.receive(packet)
-    else if (this.#open !== undefined) this.#open.hold(packet)
+    else if (this.#slowPath?.isInUse === true) this.#slowPath.receive(packet)
+    else if (this.#openResponse !== undefined) this.#openResponse.bufferPipelined(packet)
     // Put the packet back into the socket, which then does not emit 'end' until the packet has been read.
     else this.socket.pause().unshift(packet)
   }
 
   readonly #onEnd = (): void => {
-    if (this.#detour?.isInUse === true) this.#detour.receive(null)
+    if (this.#slowPath?.isInUse === true) this.#slowPath.receive(null)
     else if (this.#partialRequest !== undefined) this.#handOver(this.#partialRequest)
     // A watch could wait forever, and TCP does not reveal whether its client is still there.
-    else if (!this.#isBusy || this.#open !== undefined) this.#close()
+    else if (!this.#isBusy || this.#openResponse !== undefined) this.#close()
   }
 
   /**
@@ -186,68 +191,72 @@ export class FastPathConnection implements FastPathClient, Paced {
    */
   #close(): void {
     const { socket } = this
-    this.#open?.proceed()
+    this.#openResponse?.flush()
     if (socket.writableLength === 0 && !(socket instanceof TLSSocket)) socket.destroy()
     else socket.destroySoon()
   }
 
   /** Resumes reading, unless the write buffer is still full. */
   readonly #onDrain = (): void => {
-    this.#open?.emit('drain')
+    this.#openResponse?.emit('drain')
     if (!this.#isBusy && !this.socket.writableNeedDrain) this.socket.resume()
   }
 
   readonly #onClose = (): void => {
     this.#owner.remove(this)
-    this.#detour?.destroy()
-    this.#open?.emit('close')
+    this.#slowPath?.destroy()
+    this.#openResponse?.emit('close')
   }
 
   #dispatch(packet: Buffer): void {
     // Wait for the rest of a body only once, or a body that arrives byte by byte would be parsed again for each byte.
     const mayWait = this.#partialRequest === undefined
     this.#partialRequest = undefined
-    const { headBytesMax, bodyBytesMax } = this.#owner.parts.limits
-    const request = this.#owner.isClosing ? undefined : this.#parser.read(packet, headBytesMax)
+    const { headerBytesMax, bodyBytesMax } = this.#owner.options.limits
+    const request = this.#owner.isClosing ? undefined : this.#parser.read(packet, headerBytesMax)
     if (request === undefined) return this.#handOver(packet)
     if ('body' in request) return this.#serve(request, packet)
-    const { kind, missingBytes, isLast } = request
+    const { kind, missingBytes, closesConnection } = request
     const fits = packet.length + missingBytes <= bodyBytesMax
     if (kind === 'partial' && mayWait && fits) this.#partialRequest = packet
-    else if (isLast) this.#handOver(packet)
-    else this.#startDetour(packet, missingBytes)
+    else if (closesConnection) this.#handOver(packet)
+    else this.#takeSlowPath(packet, missingBytes)
   }
 
   #serve(request: FastPathRequest, packet: Buffer): void {
     this.#isBusy = true
-    this.#isLast = request.isLast
+    this.#closesConnection = request.closesConnection
     this.#packet = packet
     try {
-      this.#owner.parts.serve(request, this)
+      this.#owner.options.serve(request, this)
     } catch (error) {
       this.fail(error)
     }
   }
 
-  #startDetour(packet: Buffer, missingBytes: number): void {
-    this.#consecutiveDetours += 1
-    if (this.#consecutiveDetours > DETOURS_MAX || this.socket.readableEnded || this.#detour?.destroyed === true)
+  #takeSlowPath(packet: Buffer, missingBytes: number): void {
+    this.#consecutiveSlowRequests += 1
+    if (
+      this.#consecutiveSlowRequests > SLOW_REQUESTS_MAX ||
+      this.socket.readableEnded ||
+      this.#slowPath?.destroyed === true
+    )
       return this.#handOver(packet)
     this.#isBusy = true
-    if (this.#detour === undefined) {
-      this.#detour = new Detour(this.socket, this.#onDetourDone)
-      this.#fallback.serve(this.#detour)
+    if (this.#slowPath === undefined) {
+      this.#slowPath = new SlowPathConnection(this.socket, this.#onSlowPathDone)
+      this.#fallback.serve(this.#slowPath)
     }
-    this.#detour.begin(packet, missingBytes)
+    this.#slowPath.begin(packet, missingBytes)
   }
 
-  readonly #onDetourDone = (): void => {
+  readonly #onSlowPathDone = (): void => {
     this.#isBusy = false
     this.#onDrain()
   }
 
-  #write(response: BufferedResponse | ResponseRemainder, isLast: boolean): void {
-    writeResponse(this.socket, response, isLast, this.#owner.parts.limits.stallMsMax)
+  #write(response: BufferedResponse | ResponseRemainder, closesConnection: boolean): void {
+    writeResponse(this.socket, response, closesConnection, this.#owner.options.limits.stallMsMax)
   }
 
   #handOver(packet: Buffer): void {
@@ -258,7 +267,7 @@ export class FastPathConnection implements FastPathClient, Paced {
   #release(): void {
     const { socket } = this
     this.#owner.remove(this)
-    this.#detour?.release()
+    this.#slowPath?.release()
     socket.pause()
     socket.off('data', this.#onData)
     socket.off('end', this.#onEnd)

@@ -9,15 +9,15 @@ import { type ConnectionOwner, type FallbackServer, FastPathConnection, type Fas
 import { Pacer } from './pacer.ts'
 
 export class FastPathConnections implements ConnectionOwner {
-  readonly parts: FastPathOptions
+  readonly options: FastPathOptions
   readonly pacer = new Pacer()
   readonly #open = new Set<FastPathConnection>()
   readonly #timeoutTimer: NodeJS.Timeout
   #isClosing = false
 
-  constructor(parts: FastPathOptions) {
-    this.parts = parts
-    this.#timeoutTimer = setInterval(() => this.#checkTimeouts(), parts.limits.timeoutCheckIntervalMs)
+  constructor(options: FastPathOptions) {
+    this.options = options
+    this.#timeoutTimer = setInterval(() => this.#checkTimeouts(), options.limits.timeoutCheckIntervalMs)
     this.#timeoutTimer.unref()
   }
 
@@ -47,7 +47,7 @@ export class FastPathConnections implements ConnectionOwner {
   }
 
   #checkTimeouts(): void {
-    const openedMsMin = performance.now() - this.parts.limits.headMsMax
+    const openedMsMin = performance.now() - this.options.limits.headersMsMax
     for (const connection of this.#open) connection.checkTimeouts(openedMsMin)
   }
 }

@@ -18,10 +18,10 @@ export function createFastPathHandler(
   return (request, client) => {
     const caller = guard.identifySync({ socket: client.socket, authorization: request.authorization })
     if (caller === undefined || request.body.length > limits.bodyBytesMax) client.decline()
-    else if (request.kind === 'keys') keys.handle(request, guard.permit(caller), client)
+    else if (request.kind === 'keys') keys.handle(request, guard.createPermit(caller), client)
     else if (request.kind === 'events')
-      new FastPathCall(context, guard.permit(caller), client).serveEvents(streams, request.query)
-    else if (caller.rejection('writer') !== undefined) client.decline()
-    else void new FastPathCall(context, guard.permit(caller), client).serveRenewal(request.body)
+      new FastPathCall(context, guard.createPermit(caller), client).serveEvents(streams, request.query)
+    else if (caller.rejectionFor('writer') !== undefined) client.decline()
+    else void new FastPathCall(context, guard.createPermit(caller), client).serveRenewal(request.body)
   }
 }

@@ -11,9 +11,9 @@ import { HOST } from '../request/protocol-checks.ts'
 export interface RequestHead {
   readonly text: string
   /** The length of the body. */
-  readonly bytes: number
+  readonly bodyBytes: number
   /** Whether the request has `Connection: close`. */
-  readonly isLast: boolean
+  readonly closesConnection: boolean
   /** The `Authorization` header, or an empty string. */
   readonly authorization: string
   /** A browser's request must go through its route, which checks its origin. */
@@ -40,13 +40,13 @@ export function parseHead(text: string): RequestHead | undefined {
   const { host, upgrade, authorization = '', 'content-length': length = '0', 'content-type': type } = headers
   if (host === undefined || !HOST.test(host) || !LENGTH.test(length)) return undefined
   const connection = headers.connection?.toLowerCase() ?? 'keep-alive'
-  const isLast = connection === 'close'
-  const isUsual = upgrade === undefined && (isLast || connection === 'keep-alive')
-  if (!isUsual && !(connection === H2C_UPGRADE.connection && upgrade === H2C_UPGRADE.upgrade)) return undefined
-  const bytes = Number(length)
+  const closesConnection = connection === 'close'
+  const isWithoutUpgrade = upgrade === undefined && (closesConnection || connection === 'keep-alive')
+  if (!isWithoutUpgrade && !(connection === H2C_UPGRADE.connection && upgrade === H2C_UPGRADE.upgrade)) return undefined
+  const bodyBytes = Number(length)
   const body = bodyType(type ?? '')
-  const hasFormOrNoBody = body === 'form' || (body === 'other' && bytes === 0)
-  return { text, bytes, isLast, authorization, hasFormOrNoBody, isFromBrowser: isFromBrowser(headers) }
+  const hasFormOrNoBody = body === 'form' || (body === 'other' && bodyBytes === 0)
+  return { text, bodyBytes, closesConnection, authorization, hasFormOrNoBody, isFromBrowser: isFromBrowser(headers) }
 }
 
 function headersIn(text: string): IncomingHttpHeaders | undefined {

@@ -3,18 +3,19 @@
 import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import type { LongLivedResponse } from '../keys/responses.ts'
-import type { Paced } from './pacer.ts'
+import type { PacedResponse } from './pacer.ts'
 import { chunkOf, type ResponseRemainder } from './write-response.ts'
 
 /** How much a client may send after its request before the member stops reading. From then on a disconnect goes unnoticed. */
 const PIPELINED_MAX = { packets: 64, bytes: 64 * 1024 } as const
 
-export class OpenResponse extends EventEmitter implements LongLivedResponse, Paced {
+export class OpenResponse extends EventEmitter implements LongLivedResponse, PacedResponse {
   writableEnded = false
   readonly socket: Socket
   readonly #send: (rest: ResponseRemainder) => void
   /**
-   * The unsent status and headers. They are paced like any response, but an earlier event is sent together with them, which saves a write.
+   * The unsent status and headers. They are queued in the pacer like any response. An event that arrives while they wait is sent together
+   * with them, which saves a write.
    */
   #head: string
   readonly #pipelined: Buffer[] = []
@@ -35,7 +36,7 @@ export class OpenResponse extends EventEmitter implements LongLivedResponse, Pac
     return this.socket.writableNeedDrain
   }
 
-  proceed(): void {
+  flush(): void {
     if (this.#head !== '') this.write('')
   }
 
@@ -44,7 +45,7 @@ export class OpenResponse extends EventEmitter implements LongLivedResponse, Pac
   }
 
   /** Buffers a pipelined packet until the response has ended. */
-  hold(packet: Buffer): void {
+  bufferPipelined(packet: Buffer): void {
     this.#pipelined.push(packet)
     this.#pipelinedBytes += packet.length
     if (this.#pipelined.length >= PIPELINED_MAX.packets || this.#pipelinedBytes >= PIPELINED_MAX.bytes)
@@ -60,7 +61,7 @@ export class OpenResponse extends EventEmitter implements LongLivedResponse, Pac
   }
 
   destroy(): void {
-    this.proceed()
+    this.flush()
     this.socket.destroy()
   }
 

@@ -12,14 +12,14 @@ const RESPONSES_MAX = 64
 /** The limit for an iteration that accepted a connection, since more connections may be waiting. */
 const RESPONSES_AFTER_ACCEPT_MAX = 2
 
-export interface Paced {
+export interface PacedResponse {
   /** Sends the response. Called by the pacer. */
-  proceed(): void
+  flush(): void
 }
 
 export class Pacer {
   /** In order of arrival. A connection has one request at a time, so `connectionsMax` bounds the queue. */
-  readonly #waiting: Paced[] = []
+  readonly #waiting: PacedResponse[] = []
   #isScheduled = false
   #hasAccepted = false
 
@@ -29,14 +29,14 @@ export class Pacer {
   }
 
   /**
-   * Queues `paced` for the end of this iteration or a later one. The first in each iteration proceeds immediately, so a lone client never
+   * Queues `response` for the end of this iteration or a later one. The first in each iteration is sent immediately, so a lone client never
    * waits.
    */
-  add(paced: Paced): void {
+  add(response: PacedResponse): void {
     const isFirst = !this.#isScheduled
-    if (!isFirst) this.#waiting.push(paced)
+    if (!isFirst) this.#waiting.push(response)
     this.#schedule()
-    if (isFirst) paced.proceed()
+    if (isFirst) response.flush()
   }
 
   #schedule(): void {
@@ -46,10 +46,10 @@ export class Pacer {
   }
 
   readonly #serve = (): void => {
-    const slice = this.#waiting.splice(0, this.#hasAccepted ? RESPONSES_AFTER_ACCEPT_MAX : RESPONSES_MAX)
+    const batch = this.#waiting.splice(0, this.#hasAccepted ? RESPONSES_AFTER_ACCEPT_MAX : RESPONSES_MAX)
     this.#isScheduled = false
     this.#hasAccepted = false
     if (this.#waiting.length > 0) this.#schedule()
-    for (const paced of slice) paced.proceed()
+    for (const response of batch) response.flush()
   }
 }

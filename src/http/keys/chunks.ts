@@ -2,9 +2,9 @@
  * Sends a response whose body is generated in chunks. The work runs in time slices, and no faster than the client reads.
  */
 import type { ServerResponse } from 'node:http'
-import type { HeaderPairs } from '../access/cors.ts'
+import type { HeaderList } from '../access/cors.ts'
 import { failRequest } from '../response/internal-errors.ts'
-import { closeIfUnread, LENGTH_BYTES_MAX, send, sendHead } from '../response/send.ts'
+import { closeIfUnread, send, sendHead, UNCHUNKED_BYTES_MAX } from '../response/send.ts'
 import type { TimeSlicer } from './time-slicer.ts'
 
 /** How many characters are collected before they are written to the socket. */
@@ -16,12 +16,12 @@ export type Chunks = Generator<string, string, void>
 export interface SendChunksOptions {
   /** Defaults to 200. */
   readonly status?: number
-  readonly pairs: HeaderPairs
-  readonly slices: TimeSlicer
+  readonly headers: HeaderList
+  readonly slicer: TimeSlicer
   /** How long the client may leave sent data unread. */
   readonly stallMsMax: number
   /** Whether the first slice may run before `sendChunks` returns. */
-  readonly isSmall: boolean
+  readonly mayStartNow: boolean
 }
 
 /** Sends the response. `done` is called once, when the work has ended. */
@@ -31,36 +31,36 @@ export function sendChunks(
   options: SendChunksOptions,
   done: () => void,
 ): void {
-  const { status = 200, pairs, slices, stallMsMax, isSmall } = options
+  const { status = 200, headers, slicer, stallMsMax, mayStartNow } = options
   const isHead = response.req.method === 'HEAD'
   let started = false
   let awaitingDrain = false
   /** The text that has not been sent yet. */
   let text = ''
 
-  const write = (last: boolean): boolean => {
+  const write = (isLast: boolean): boolean => {
     const chunk = text
     text = ''
-    if (!started && (last || isHead)) {
-      if (last) send(response, status, pairs, chunk, stallMsMax)
+    if (!started && (isLast || isHead)) {
+      if (isLast) send(response, status, headers, chunk, stallMsMax)
       else {
-        sendHead(response, status, pairs)
+        sendHead(response, status, headers)
         response.end()
       }
       started = true
       return true
     }
-    if (!started) sendHead(response, status, pairs)
+    if (!started) sendHead(response, status, headers)
     started = true
     const drained = response.write(Buffer.from(chunk))
-    if (last) {
+    if (isLast) {
       response.end()
       closeIfUnread(response, stallMsMax)
     }
     return drained
   }
 
-  const work = (pause: () => boolean): boolean => {
+  const work = (shouldYield: () => boolean): boolean => {
     for (;;) {
       if (response.destroyed) {
         done()
@@ -74,14 +74,14 @@ export function sendChunks(
         return true
       }
       text += next.value
-      if (isHead && text.length > LENGTH_BYTES_MAX) {
+      if (isHead && text.length > UNCHUNKED_BYTES_MAX) {
         write(false)
         done()
         return true
       }
-      if (text.length < CHUNK_CHARS && !pause()) continue
+      if (text.length < CHUNK_CHARS && !shouldYield()) continue
       // Whether a response has a `Content-Length` or is chunked must depend only on its size, not on the member's load.
-      if (text === '' || (!started && text.length <= LENGTH_BYTES_MAX)) return false
+      if (text === '' || (!started && text.length <= UNCHUNKED_BYTES_MAX)) return false
       if (write(false)) return false
       awaitingDrain = true
       return true
@@ -89,9 +89,9 @@ export function sendChunks(
   }
 
   /** Continues once the socket has drained. A client that does not read is disconnected. */
-  const proceed = (): void => {
+  const scheduleNext = (): void => {
     if (!awaitingDrain) {
-      slices.add(run)
+      slicer.add(run)
       return
     }
     awaitingDrain = false
@@ -100,16 +100,16 @@ export function sendChunks(
       clearTimeout(timer)
       response.off('drain', resume)
       response.off('close', resume)
-      slices.add(run)
+      slicer.add(run)
     }
     response.on('drain', resume)
     response.on('close', resume)
   }
 
-  const run = (pause: () => boolean): boolean => {
+  const run = (shouldYield: () => boolean): boolean => {
     try {
-      const isDone = work(pause)
-      if (isDone && awaitingDrain) proceed()
+      const isDone = work(shouldYield)
+      if (isDone && awaitingDrain) scheduleNext()
       return isDone
     } catch (error) {
       done()
@@ -118,6 +118,6 @@ export function sendChunks(
     }
   }
 
-  if (!isSmall || !slices.runNow(work)) slices.add(run)
-  else if (awaitingDrain) proceed()
+  if (!mayStartNow || !slicer.runNow(work)) slicer.add(run)
+  else if (awaitingDrain) scheduleNext()
 }

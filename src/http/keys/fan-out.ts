@@ -26,7 +26,7 @@ const SLICED_BYTES_MAX = 128 * 1024
 export class StreamSink {
   readonly response: ServerResponse
   /** Whether the response uses chunked encoding, which HTTP/1.0 lacks. */
-  readonly framed: boolean
+  readonly isChunked: boolean
   /** The pending range of the log: from `from` up to but excluding `to`. Managed by `FanOut`. */
   from = 0
   to = 0
@@ -37,7 +37,7 @@ export class StreamSink {
 
   constructor(response: ServerResponse) {
     this.response = response
-    this.framed = response.req.httpVersionMinor === 1
+    this.isChunked = response.req.httpVersionMinor === 1
   }
 }
 
@@ -56,7 +56,7 @@ export class FanOut {
   /** The streams for the next round. */
   #dirty: StreamSink[] = []
   #finishedPolls: { readonly response: LongLivedResponse; readonly event: Event }[] = []
-  #isOutrun = false
+  #isFallingBehind = false
   #scheduled = false
   #pauseTimer: NodeJS.Timeout | undefined
 
@@ -67,15 +67,15 @@ export class FanOut {
   }
 
   /** Queues an event for a stream. Returns false if the stream's buffer is full. A stream that is ready accepts any event, however large. */
-  stream(sink: StreamSink, event: Event): boolean {
+  enqueue(sink: StreamSink, event: Event): boolean {
     const { response } = sink
     const { socket } = response
-    if (socket === null || !sink.framed) return this.#write(response, event)
-    const waiting = sink.bytes + socket.writableLength
-    if (waiting > this.#bufferBytesMax) return false
+    if (socket === null || !sink.isChunked) return this.#write(response, event)
+    const pendingBytes = sink.bytes + socket.writableLength
+    if (pendingBytes > this.#bufferBytesMax) return false
     const position = this.#append(event)
     const size = (this.#log[position - this.#logFrom] as Buffer).length
-    if (waiting + size > this.#bufferBytesMax && waiting > socket.writableHighWaterMark) return false
+    if (pendingBytes + size > this.#bufferBytesMax && pendingBytes > socket.writableHighWaterMark) return false
     if (sink.bytes === 0) {
       this.#dirty.push(sink)
       sink.from = position
@@ -83,7 +83,7 @@ export class FanOut {
       sink.earlier.push(this.#bytesInRange(sink.from, sink.to))
       sink.from = position
     }
-    if (sink.bytes > SLICED_BYTES_MAX) this.#isOutrun = true
+    if (sink.bytes > SLICED_BYTES_MAX) this.#isFallingBehind = true
     sink.to = position + 1
     sink.bytes += size
     if (sink.bytes > PAUSE_BYTES_MAX) this.#schedule()
@@ -106,16 +106,16 @@ export class FanOut {
   }
 
   /** Ends a long poll with its event. */
-  finish(response: LongLivedResponse, event: Event): void {
+  endPoll(response: LongLivedResponse, event: Event): void {
     this.#finishedPolls.push({ response, event })
     this.#schedule()
   }
 
   /** Writes an event through the response object, which adds its own framing. Returns false if the buffer is full. */
   #write(response: ServerResponse, event: Event): boolean {
-    const waiting = response.writableLength
+    const pendingBytes = response.writableLength
     const text = renderEvent(event)
-    if (waiting + text.length > this.#bufferBytesMax && waiting > response.writableHighWaterMark) return false
+    if (pendingBytes + text.length > this.#bufferBytesMax && pendingBytes > response.writableHighWaterMark) return false
     response.write(text)
     return true
   }
@@ -152,8 +152,8 @@ export class FanOut {
     this.#pauseTimer = undefined
     this.#endPolls(performance.now() + SLICE_MS)
     const beganMs = performance.now()
-    this.#writeStreams(this.#isOutrun ? Number.POSITIVE_INFINITY : beganMs + SLICE_MS)
-    this.#isOutrun = false
+    this.#writeStreams(this.#isFallingBehind ? Number.POSITIVE_INFINITY : beganMs + SLICE_MS)
+    this.#isFallingBehind = false
     const tookMs = performance.now() - beganMs
     // If no further event has arrived during this round, a pause would batch nothing.
     const isSingleEvent = this.#round.length > 0 && this.#logTo === this.#roundFrom
@@ -233,19 +233,19 @@ function frame(event: Event): Buffer {
 }
 
 /** Returns undefined if the write buffer has capacity, otherwise a promise that resolves when it has drained or the connection has closed. */
-function untilDrained({ response, framed }: StreamSink, stallMsMax: number): Promise<void> | undefined {
+function untilDrained({ response, isChunked }: StreamSink, stallMsMax: number): Promise<void> | undefined {
   const { socket } = response
-  const channel = framed && socket !== null ? socket : response
+  const channel = isChunked && socket !== null ? socket : response
   if (!channel.writableNeedDrain) return undefined
   return new Promise((resolve) => {
     const timer = setTimeout(() => response.destroy(), stallMsMax)
-    const settle = (): void => {
+    const onSettled = (): void => {
       clearTimeout(timer)
-      channel.off('drain', settle)
-      response.off('close', settle)
+      channel.off('drain', onSettled)
+      response.off('close', onSettled)
       resolve()
     }
-    channel.on('drain', settle)
-    response.on('close', settle)
+    channel.on('drain', onSettled)
+    response.on('close', onSettled)
   })
 }

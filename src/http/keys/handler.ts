@@ -17,7 +17,7 @@ import type { RouteContext } from '../routing/context.ts'
 import type { Chunks } from './chunks.ts'
 import { sendChunks } from './chunks.ts'
 import type { FastPathClient, RoutedClient } from './client.ts'
-import { isShort, renderErrorInChunks, renderEvent, renderEventInChunks, renderFileInChunks } from './json.ts'
+import { fitsOneChunk, renderErrorInChunks, renderEvent, renderEventInChunks, renderFileInChunks } from './json.ts'
 import { applyValueLimit, exceededKeyLimit } from './key-limits.ts'
 import { isSmallListing, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
@@ -25,15 +25,15 @@ import { parseKeysRequest } from './parse.ts'
 import type { BufferedResponse, LongLivedResponse } from './responses.ts'
 import {
   deniedResponse,
-  errorPairs,
+  errorHeaders,
   errorResponse,
   eventResponse,
   failureResponse,
   fileResponse,
   overloadResponse,
-  successPairs,
+  successHeaders,
 } from './responses.ts'
-import { TinyListings, tinyNodes } from './tiny-listings.ts'
+import { TinyListings, tinyListingNodes } from './tiny-listings.ts'
 import { Watches } from './watch.ts'
 
 export interface KeysInput {
@@ -59,14 +59,14 @@ type ValidRequest = ReadRequest | WriteRequest | WatchKeyRequest
 export class KeysHandler {
   readonly watches: Watches
   readonly #context: RouteContext
-  readonly #listings: SharedLimit
-  readonly #tiny: TinyListings
+  readonly #listingLimit: SharedLimit
+  readonly #tinyListings: TinyListings
 
   constructor(context: RouteContext) {
     this.#context = context
     this.watches = new Watches(context.member, context.limits, context.createLimit('watchersMax'))
-    this.#listings = context.createLimit('listingsMax')
-    this.#tiny = new TinyListings(context.limits.keptBytesMax)
+    this.#listingLimit = context.createLimit('listingsMax')
+    this.#tinyListings = new TinyListings(context.limits.bodyCacheBytesMax)
   }
 
   handle({ method, path, query, body }: KeysInput, permit: Permit, client: RoutedClient | FastPathClient): void {
@@ -94,7 +94,7 @@ export class KeysHandler {
 
   async #retryAfterCatchUp(exchange: KeysExchange, request: ValidRequest, access: KeyAccessRequest): Promise<void> {
     const { guard, member } = this.#context
-    const permit = guard.permit(await guard.reidentifyAfterCatchUp(exchange.permit.caller))
+    const permit = guard.createPermit(await guard.reidentifyAfterCatchUp(exchange.permit.caller))
     if (!permit.require((caller) => caller.may(access)))
       this.#finish(exchange, deniedResponse(member, permit.caller, access))
     else if (!exchange.client.socket.destroyed) this.#serve({ ...exchange, permit }, request)
@@ -106,7 +106,9 @@ export class KeysHandler {
     if (request.kind === 'read' && !request.quorum) return false
     const found = this.#context.member.store.tree.get(request.kind === 'read' ? request.path : request.command.path)
     if ('ok' in found) return false
-    return found.dir ? request.kind === 'read' && !tinyNodes(found, request.recursive) : !isShort(found.value)
+    return found.dir
+      ? request.kind === 'read' && !tinyListingNodes(found, request.recursive)
+      : !fitsOneChunk(found.value)
   }
 
   #watch({ client, permit }: KeysExchange, request: WatchKeyRequest): void {
@@ -116,7 +118,7 @@ export class KeysHandler {
     const track = (open: LongLivedResponse): (() => boolean) => guard.streams.track(open, permit)
     if ('decline' in client) {
       clients.recordRequest(client.socket)
-      return this.watches.poll(client, request, track)
+      return this.watches.startLongPoll(client, request, track)
     }
     client.stream((response) => {
       // If the server began to close while this request was being authenticated, nothing else would end the watch.
@@ -141,37 +143,39 @@ export class KeysHandler {
     else if (found.dir) return this.#list({ ...exchange, client }, request, found, isScheduled)
     else {
       const chunks = renderFileInChunks(found, member.clockNowMs())
-      this.#sendLong({ ...exchange, client }, 200, successPairs(member, store.storeIndex), chunks)
+      this.#sendChunked({ ...exchange, client }, 200, successHeaders(member, store.storeIndex), chunks)
     }
     store.countGet(true)
   }
 
   #tinyListingResponse(directory: Node, request: ReadRequest): BufferedResponse | undefined {
     const { member } = this.#context
-    const body = this.#tiny.textOf(directory, request, member.clockNowMs())
-    return body === undefined ? undefined : { status: 200, pairs: successPairs(member, member.store.storeIndex), body }
+    const body = this.#tinyListings.textOf(directory, request, member.clockNowMs())
+    return body === undefined
+      ? undefined
+      : { status: 200, headers: successHeaders(member, member.store.storeIndex), body }
   }
 
   #list(exchange: KeysExchange<RoutedClient>, request: ReadRequest, directory: Node, isScheduled: boolean): void {
-    const { member, slices, limits } = this.#context
+    const { member, slicer, limits } = this.#context
     const { recursive, sorted } = request
-    if (!this.#listings.tryAcquire(exchange.client.socket))
+    if (!this.#listingLimit.tryAcquire(exchange.client.socket))
       return this.#finish(exchange, overloadResponse(member, 'listingsMax'))
     if (!isScheduled && !isSmallListing(directory, recursive))
-      return slices.add(() => this.#readScheduled(exchange, request))
+      return slicer.add(() => this.#readScheduled(exchange, request))
     member.store.countGet(true)
-    const pairs = successPairs(member, member.store.storeIndex)
-    const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), pairs }
+    const headers = successHeaders(member, member.store.storeIndex)
+    const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), headers }
     exchange.client.stream((response) => {
-      sendListing(response, listing, slices, limits.stallMsMax, () => {
-        this.#listings.release(exchange.client.socket)
-        if (!response.destroyed) this.#count(exchange, 200)
+      sendListing(response, listing, slicer, limits.stallMsMax, () => {
+        this.#listingLimit.release(exchange.client.socket)
+        if (!response.destroyed) this.#recordMetrics(exchange, 200)
       })
     })
   }
 
   #readScheduled(exchange: KeysExchange, request: ReadRequest): true {
-    this.#listings.release(exchange.client.socket)
+    this.#listingLimit.release(exchange.client.socket)
     exchange.permit.revalidate((denial) => {
       try {
         if (denial !== undefined) this.#finish(exchange, failureResponse(this.#context.member, denial))
@@ -208,8 +212,8 @@ export class KeysHandler {
     const { client } = exchange
     if (!outcome.ok) {
       if ('condition' in outcome) meter.failedProposals.inc()
-      const isLong = 'cause' in outcome && !isShort(outcome.cause)
-      if (isLong && 'stream' in client) return this.#sendLongFailure({ ...exchange, client }, outcome)
+      const isLong = 'cause' in outcome && !fitsOneChunk(outcome.cause)
+      if (isLong && 'stream' in client) return this.#sendChunkedFailure({ ...exchange, client }, outcome)
       return this.#finish(exchange, failureResponse(member, outcome))
     }
     const { event } = outcome
@@ -217,9 +221,14 @@ export class KeysHandler {
     const buffered = eventResponse(member, event, hasNoValue)
     if (buffered !== undefined) this.#finish(exchange, buffered)
     else if ('stream' in client)
-      this.#sendLong({ ...exchange, client }, status, successPairs(member, event.index), renderEventInChunks(event))
-    // Another write made the previous value long after this one was accepted. It is too late to decline the request.
-    else this.#finish(exchange, { status, pairs: successPairs(member, event.index), body: renderEvent(event) })
+      this.#sendChunked(
+        { ...exchange, client },
+        status,
+        successHeaders(member, event.index),
+        renderEventInChunks(event),
+      )
+    // A concurrent write stored a long value after this request was accepted, so `prevNode` is long. It is too late to decline the request.
+    else this.#finish(exchange, { status, headers: successHeaders(member, event.index), body: renderEvent(event) })
   }
 
   /** Runs an operation that waits for the cluster, and counts it against `inFlightMax`. */
@@ -238,7 +247,7 @@ export class KeysHandler {
           onResult(result)
         } catch (error) {
           exchange.client.fail(error)
-          this.#count(exchange, 500)
+          this.#recordMetrics(exchange, 500)
         }
       })
     } catch (error) {
@@ -248,36 +257,36 @@ export class KeysHandler {
     }
   }
 
-  #sendLongFailure(exchange: KeysExchange<RoutedClient>, { code, cause, storeIndex }: CommandFailure): void {
+  #sendChunkedFailure(exchange: KeysExchange<RoutedClient>, { code, cause, storeIndex }: CommandFailure): void {
     const { status, message } = ERRORS[code]
-    const pairs = errorPairs(this.#context.member, storeIndex)
-    this.#sendLong(exchange, status, pairs, renderErrorInChunks(code, message, cause, storeIndex))
+    const headers = errorHeaders(this.#context.member, storeIndex)
+    this.#sendChunked(exchange, status, headers, renderErrorInChunks(code, message, cause, storeIndex))
   }
 
-  #sendLong(
+  #sendChunked(
     exchange: KeysExchange<RoutedClient>,
     status: number,
-    pairs: BufferedResponse['pairs'],
+    headers: BufferedResponse['headers'],
     chunks: Chunks,
   ): void {
-    const { large, slices, limits } = this.#context
-    const options = { status, pairs, slices, stallMsMax: limits.stallMsMax, isSmall: true }
+    const { largeWrites, slicer, limits } = this.#context
+    const options = { status, headers, slicer, stallMsMax: limits.stallMsMax, mayStartNow: true }
     exchange.client.stream((response) => {
-      large.release(response)
+      largeWrites.release(response)
       sendChunks(response, chunks, options, () => {})
     })
-    this.#count(exchange, status)
+    this.#recordMetrics(exchange, status)
   }
 
   #finish(exchange: KeysExchange, response: BufferedResponse): void {
     // Requests that go through fastify have already been counted.
     if ('decline' in exchange.client) this.#context.clients.recordRequest(exchange.client.socket)
     exchange.client.reply(response)
-    this.#count(exchange, response.status)
+    this.#recordMetrics(exchange, response.status)
   }
 
-  #count({ method, startMs }: KeysExchange, status: number): void {
-    if (status < 400) this.#context.meter.succeeded(method, performance.now() - startMs)
-    else this.#context.meter.failed(method, status)
+  #recordMetrics({ method, startMs }: KeysExchange, status: number): void {
+    if (status < 400) this.#context.meter.recordSuccess(method, performance.now() - startMs)
+    else this.#context.meter.recordFailure(method, status)
   }
 }

@@ -14,11 +14,12 @@ const SPECIALS = /["\\<>&\x00-\x1f\u2028\u2029\ufffd]/g
 /** From this length on, JSON.stringify is up to eight times faster than a regular expression, because it scans many characters at once. */
 const NATIVE_CHARS_MIN = 200
 /** The characters that Go escapes differently from JSON.stringify. */
-const UNLIKE_NATIVE = ['<', '>', '&', '\b', '\f', '\u2028', '\u2029', '\ufffd']
+const GO_ESCAPED_CHARS = ['<', '>', '&', '\b', '\f', '\u2028', '\u2029', '\ufffd']
 
 /** A JSON string, quotes included. */
 export function jsonString(text: string): string {
-  if (text.length >= NATIVE_CHARS_MIN && !UNLIKE_NATIVE.some((char) => text.includes(char))) return JSON.stringify(text)
+  if (text.length >= NATIVE_CHARS_MIN && !GO_ESCAPED_CHARS.some((char) => text.includes(char)))
+    return JSON.stringify(text)
   return SPECIAL.test(text) ? `"${text.replace(SPECIALS, escapeSpecial)}"` : `"${text}"`
 }
 
@@ -108,7 +109,7 @@ export function renderEvent(event: Event): string {
 const VALUE_CHUNK_CHARS = 64 * 1024
 
 /** Whether a value fits into one chunk. */
-export function isShort(value: string | undefined): boolean {
+export function fitsOneChunk(value: string | undefined): boolean {
   return value === undefined || value.length <= VALUE_CHUNK_CHARS
 }
 
@@ -118,21 +119,21 @@ const EMPTY_VALUE = ',"value":""'
 /** Like `renderEvent`, for an event with long values. */
 export function renderEventInChunks(event: Event): Chunks {
   const { node, prevNode } = event
-  const short = { ...event, node: withoutText(node), prevNode: prevNode && withoutText(prevNode) }
-  return fillIn(renderEvent(short), [node.value, prevNode?.value])
+  const short = { ...event, node: withEmptyValue(node), prevNode: prevNode && withEmptyValue(prevNode) }
+  return insertValues(renderEvent(short), [node.value, prevNode?.value])
 }
 
 /** Renders the response to a GET of a file with a long value. */
 export function renderFileInChunks(node: Node, clockMs: number): Chunks {
-  return fillIn(`{"action":"get","node":${renderNode(withoutText(node), clockMs)}}\n`, [node.value])
+  return insertValues(`{"action":"get","node":${renderNode(withEmptyValue(node), clockMs)}}\n`, [node.value])
 }
 
-function withoutText<T extends { readonly value: string | undefined }>(view: T): T {
+function withEmptyValue<T extends { readonly value: string | undefined }>(view: T): T {
   return view.value === undefined ? view : { ...view, value: '' }
 }
 
 /** Yields `text` with its empty values replaced by `values`, in order. Undefined entries are skipped, since `text` has no field for them. */
-function* fillIn(text: string, values: readonly (string | undefined)[]): Chunks {
+function* insertValues(text: string, values: readonly (string | undefined)[]): Chunks {
   let from = 0
   for (const value of values) {
     if (value === undefined) continue

@@ -32,8 +32,8 @@ export function exceededKeyLimit(method: string, path: string, limits: HttpLimit
 
 /** Clients identify the limit by the text in parentheses (`ApiError.keyLimit`). */
 function keyLimitError(fault: string, addsName: boolean, limit: keyof HttpLimits): InvalidRequest {
-  const counted = addsName ? ', including the name that is added to it' : ''
-  return invalidRequest(ErrorCode.invalidField, `the key is ${fault}${counted} (${limit} reached)`)
+  const nameRemark = addsName ? ', including the name that is added to it' : ''
+  return invalidRequest(ErrorCode.invalidField, `the key is ${fault}${nameRemark} (${limit} reached)`)
 }
 
 /** Returns the request unchanged, or an error if it writes a value longer than `valueBytesMax`. */

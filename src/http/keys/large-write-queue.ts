@@ -8,10 +8,10 @@
 import type { ServerResponse } from 'node:http'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { HttpLimits } from '../limits.ts'
-import { SMALL_BYTES_MAX } from '../request/body.ts'
+import { SMALL_BODY_BYTES_MAX } from '../request/body.ts'
 import { withErrorHandling } from '../response/internal-errors.ts'
 
-export type LargeWriteLimits = Pick<HttpLimits, 'largeBytesMax' | 'largeWaitMsMax'>
+export type LargeWriteLimits = Pick<HttpLimits, 'largeWritesBytesMax' | 'largeWaitMsMax'>
 
 /** One event loop iteration starts no more writes once their bodies reach this size. Writes that start together share a disk sync. */
 const ITERATION_BYTES_MAX = 256 * 1024
@@ -25,7 +25,7 @@ interface QueuedLargeWrite {
 
 export class LargeWriteQueue {
   readonly #limits: LargeWriteLimits
-  readonly #budget: SharedLimit
+  readonly #bodyBudget: SharedLimit
   /** In order of arrival. */
   readonly #queue = new Set<QueuedLargeWrite>()
   /** The body size of each write in progress, keyed by its response. */
@@ -33,10 +33,10 @@ export class LargeWriteQueue {
   #bytes = 0
   #scheduled = false
 
-  /** @param budget The limit that counts queued bodies as well as those being received. */
-  constructor(limits: LargeWriteLimits, budget: SharedLimit) {
+  /** @param bodyBudget The limit that counts queued bodies as well as those being received. */
+  constructor(limits: LargeWriteLimits, bodyBudget: SharedLimit) {
     this.#limits = limits
-    this.#budget = budget
+    this.#bodyBudget = bodyBudget
   }
 
   /**
@@ -49,11 +49,11 @@ export class LargeWriteQueue {
     begin: () => void,
     refuse: (limit: 'bodiesBytesMax' | 'largeWaitMsMax') => void,
   ): void {
-    if (bytes <= SMALL_BYTES_MAX) {
+    if (bytes <= SMALL_BODY_BYTES_MAX) {
       begin()
       return
     }
-    if (!this.#budget.tryAcquire(response.req.socket, bytes)) {
+    if (!this.#bodyBudget.tryAcquire(response.req.socket, bytes)) {
       refuse('bodiesBytesMax')
       return
     }
@@ -83,7 +83,7 @@ export class LargeWriteQueue {
   #remove(write: QueuedLargeWrite): void {
     if (!this.#queue.delete(write)) return
     clearTimeout(write.timer)
-    this.#budget.release(write.response.req.socket, write.bytes)
+    this.#bodyBudget.release(write.response.req.socket, write.bytes)
   }
 
   /** Starts writes in a separate event loop iteration, because parsing a large form takes a while. */
@@ -119,6 +119,6 @@ export class LargeWriteQueue {
 
   /** A write that is larger than the limit runs alone. */
   #hasCapacity(bytes: number): boolean {
-    return this.#bytes === 0 || this.#bytes + bytes <= this.#limits.largeBytesMax
+    return this.#bytes === 0 || this.#bytes + bytes <= this.#limits.largeWritesBytesMax
   }
 }

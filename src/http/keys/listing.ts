@@ -5,9 +5,9 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { DirectoryListing } from '../../store/tree/listing.ts'
-import { sortListing, takeListing } from '../../store/tree/listing.ts'
+import { captureListing, sortListing } from '../../store/tree/listing.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { HeaderPairs } from '../access/cors.ts'
+import type { HeaderList } from '../access/cors.ts'
 import { type Chunks, sendChunks } from './chunks.ts'
 import { closeTreeNode, openTreeNode } from './json.ts'
 import type { TimeSlicer } from './time-slicer.ts'
@@ -27,7 +27,7 @@ export interface ListingRequest {
   readonly hidden?: boolean
   /** The replicated clock, for remaining TTLs. */
   readonly clockMs: number
-  readonly pairs: HeaderPairs
+  readonly headers: HeaderList
 }
 
 /** Whether collecting the listing's nodes takes negligible time. Larger listings must wait for a time slice. */
@@ -44,19 +44,19 @@ export function isSmallListing(directory: Node, recursive: boolean): boolean {
 export function sendListing(
   response: ServerResponse,
   request: ListingRequest,
-  slices: TimeSlicer,
+  slicer: TimeSlicer,
   stallMsMax: number,
   done: () => void,
 ): void {
-  const { recursive, hidden = false, directory, pairs } = request
-  const listing = takeListing(directory, { recursive, hidden })
+  const { recursive, hidden = false, directory, headers } = request
+  const listing = captureListing(directory, { recursive, hidden })
   const isSmall = isSmallListing(directory, recursive)
-  sendChunks(response, renderListing(request, listing), { pairs, slices, stallMsMax, isSmall }, done)
+  sendChunks(response, renderListing(request, listing), { headers, slicer, stallMsMax, mayStartNow: isSmall }, done)
 }
 
 /** Renders a whole listing synchronously. Use it only for tiny listings. */
-export function listingText(request: Omit<ListingRequest, 'pairs'>): string {
-  const chunks = renderListing(request, takeListing(request.directory, request))
+export function listingText(request: Omit<ListingRequest, 'headers'>): string {
+  const chunks = renderListing(request, captureListing(request.directory, request))
   for (let text = ''; ; ) {
     const { done, value } = chunks.next()
     text += value
@@ -64,7 +64,7 @@ export function listingText(request: Omit<ListingRequest, 'pairs'>): string {
   }
 }
 
-function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: DirectoryListing): Chunks {
+function* renderListing(request: Omit<ListingRequest, 'headers'>, listing: DirectoryListing): Chunks {
   if (request.sorted) {
     for (const _ of sortListing(listing)) yield ''
   }
@@ -84,7 +84,7 @@ function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Directo
     }
     text += level.at === 0 ? openTreeNode(node, clockMs) : `,${openTreeNode(node, clockMs)}`
     level.at += 1
-    const below = level.listing.below?.get(node)
+    const below = level.listing.subdirectories?.get(node)
     const deeper = below === undefined ? undefined : enterDirectory(node, below)
     if (deeper === undefined) text += closeTreeNode(node)
     else {

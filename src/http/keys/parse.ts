@@ -5,7 +5,7 @@
  */
 import { ErrorCode } from '../../api.ts'
 import type { KeyCommand, PrevIndex, Ttl } from '../../store/commands/command.ts'
-import { ownString } from '../../store/tree/path.ts'
+import { copyString } from '../../store/tree/path.ts'
 import { emptyForm, type KeysForm, readPairs } from '../request/form.ts'
 
 export interface ReadRequest {
@@ -108,7 +108,7 @@ export function parseKeysRequest(
     const quorum = parseBool(form.quorum) === true && method === 'GET'
     if (wait && !quorum) {
       const stream = parseBool(form.stream) === true
-      return { kind: 'watch', path: ownString(path), recursive, stream, since: waitIndex }
+      return { kind: 'watch', path: copyString(path), recursive, stream, since: waitIndex }
     }
     return { kind: 'read', path, recursive, sorted: parseBool(form.sorted) === true, quorum }
   }

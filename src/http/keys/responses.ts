@@ -11,12 +11,12 @@ import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
-import type { HeaderPairs } from '../access/cors.ts'
-import { denialPairs, UNCONFIRMED_PAIRS } from '../access/denial.ts'
+import type { HeaderList } from '../access/cors.ts'
+import { denialHeaders, UNCONFIRMED_HEADERS } from '../access/denial.ts'
 import type { AccessDenial } from '../access/permit.ts'
 import type { ClusterRefusal, MemberPort } from '../ports.ts'
 import { send, sendHead } from '../response/send.ts'
-import { isShort, renderError, renderEvent, renderNode } from './json.ts'
+import { fitsOneChunk, renderError, renderEvent, renderNode } from './json.ts'
 
 /** The `cause` of error 300 for each cluster failure. etcd clients take "timed out" to mean that the outcome of a write is unknown. */
 const CONDITION_CAUSES: Readonly<Record<ClusterRefusal['condition'], string>> = {
@@ -36,7 +36,7 @@ export const UNCONFIRMED_TEXT = `${ACCESS_UNCONFIRMED}: this member is cut off o
 export interface BufferedResponse {
   readonly status: number
   /** The headers as a flat array: name, value, name, value. */
-  readonly pairs: HeaderPairs
+  readonly headers: HeaderList
   readonly body: string
   /** Forces chunked encoding even for a short body, as etcd does for watches. */
   readonly isChunked?: boolean
@@ -58,18 +58,18 @@ export interface LongLivedResponse {
 }
 
 /** Returns the headers of a successful response. `index` is the store index that the response reflects. */
-export function successPairs(member: MemberPort, index: number): HeaderPairs {
-  const pairs = errorPairs(member, index)
-  pairs.push('X-Raft-Index', `${member.raftIndex}`, 'X-Raft-Term', `${member.raftTerm}`)
-  return pairs
+export function successHeaders(member: MemberPort, index: number): HeaderList {
+  const headers = errorHeaders(member, index)
+  headers.push('X-Raft-Index', `${member.raftIndex}`, 'X-Raft-Term', `${member.raftTerm}`)
+  return headers
 }
 
 /** Builds the response to a GET of a file. Returns undefined if the value is too long for one chunk. */
 export function fileResponse(member: MemberPort, file: Node): BufferedResponse | undefined {
-  if (!isShort(file.value)) return undefined
+  if (!fitsOneChunk(file.value)) return undefined
   const clockMs = file.deadlineMs === 0 ? 0 : member.clockNowMs()
   const body = `{"action":"get","node":${renderNode(file, clockMs)}}\n`
-  return { status: 200, pairs: successPairs(member, member.store.storeIndex), body }
+  return { status: 200, headers: successHeaders(member, member.store.storeIndex), body }
 }
 
 /**
@@ -78,16 +78,16 @@ export function fileResponse(member: MemberPort, file: Node): BufferedResponse |
  */
 export function eventResponse(member: MemberPort, event: Event, hasNoValue: boolean): BufferedResponse | undefined {
   const { action, node, prevNode, created, index } = event
-  const isBrief = hasNoValue && action !== 'delete' && action !== 'compareAndDelete'
-  if (!isBrief && !(isShort(node.value) && isShort(prevNode?.value))) return undefined
-  const body = isBrief ? `{"action":"${action}"}\n` : renderEvent(event)
-  return { status: created ? 201 : 200, pairs: successPairs(member, index), body }
+  const isActionOnly = hasNoValue && action !== 'delete' && action !== 'compareAndDelete'
+  if (!isActionOnly && !(fitsOneChunk(node.value) && fitsOneChunk(prevNode?.value))) return undefined
+  const body = isActionOnly ? `{"action":"${action}"}\n` : renderEvent(event)
+  return { status: created ? 201 : 200, headers: successHeaders(member, index), body }
 }
 
 /** Builds an error response of the key API. */
 export function errorResponse(member: MemberPort, code: ErrorCode, cause: string, index = 0): BufferedResponse {
   const { status, message } = ERRORS[code]
-  return { status, pairs: errorPairs(member, index), body: renderError(code, message, cause, index) }
+  return { status, headers: errorHeaders(member, index), body: renderError(code, message, cause, index) }
 }
 
 /** Builds the response for a store error, a cluster failure such as a timeout, or a permission that was revoked during the request. */
@@ -118,7 +118,7 @@ export function unconfirmedResponse(member: MemberPort): BufferedResponse {
     ErrorCode.raftInternal,
     `${CONDITION_CAUSES.MUSTER_OVERLOADED} (${UNCONFIRMED_TEXT})`,
   )
-  return { ...response, pairs: [...response.pairs, ...UNCONFIRMED_PAIRS] }
+  return { ...response, headers: [...response.headers, ...UNCONFIRMED_HEADERS] }
 }
 
 /** Builds the response for a caller that may not access the key. */
@@ -126,23 +126,23 @@ export function deniedResponse(member: MemberPort, caller: Caller, access?: KeyA
   if (caller.identity === 'unconfirmed') return unconfirmedResponse(member)
   if (caller.identity === 'busy') return overloadResponse(member, 'passwordsWaitingMax')
   const response = errorResponse(member, ErrorCode.unauthorized, 'Insufficient credentials')
-  return { ...response, pairs: [...response.pairs, ...denialPairs(caller, access)] }
+  return { ...response, headers: [...response.headers, ...denialHeaders(caller, access)] }
 }
 
-export function sendResponse(response: ServerResponse, { status, pairs, body, isChunked }: BufferedResponse): void {
-  if (isChunked !== true) return send(response, status, pairs, body)
-  sendHead(response, status, pairs)
+export function sendResponse(response: ServerResponse, { status, headers, body, isChunked }: BufferedResponse): void {
+  if (isChunked !== true) return send(response, status, headers, body)
+  sendHead(response, status, headers)
   response.end(body)
 }
 
 /** A stale member sets this header to the age of its data. */
 export const STALE_HEADER = 'X-Muster-Stale-Ms'
 
-export function errorPairs({ clusterId, founding, freshness }: MemberPort, index: number): string[] {
-  const pairs = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
-  if (founding !== undefined) pairs.push(INCARNATION_HEADER, founding)
-  if (freshness.isStale) pairs.push(STALE_HEADER, `${freshness.ageMs}`)
-  return pairs
+export function errorHeaders({ clusterId, founding: incarnation, freshness }: MemberPort, index: number): string[] {
+  const headers = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
+  if (incarnation !== undefined) headers.push(INCARNATION_HEADER, incarnation)
+  if (freshness.isStale) headers.push(STALE_HEADER, `${freshness.ageMs}`)
+  return headers
 }
 
 export function causeOf({ condition, limit }: ClusterRefusal): string {

@@ -7,8 +7,8 @@ import type { BodyType } from '../request/media-type.ts'
 import { bodyType } from '../request/media-type.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, queryOf, queueLargeBodies, receiveBody, wildcardOf } from '../routing/declarations.ts'
-import { rewordRejections } from '../routing/errors.ts'
-import { failReply, replyWith, stream } from '../routing/reply.ts'
+import { translateRejections } from '../routing/errors.ts'
+import { failReply, replyWith, withRawResponse } from '../routing/reply.ts'
 import type { KeysHandler } from './handler.ts'
 import { asKeyError, KeyApiError } from './key-api-error.ts'
 import { exceededKeyLimit } from './key-limits.ts'
@@ -19,22 +19,22 @@ export async function keysRoutes(
   app: FastifyInstance,
   context: RouteContext & { readonly keys: KeysHandler },
 ): Promise<void> {
-  const { keys, member, limits, meter, budget, large, closing } = context
+  const { keys, member, limits, meter, bodyBudget, largeWrites, closing } = context
   const isKeyWithinLimits = (request: FastifyRequest): boolean =>
     exceededKeyLimit(request.method, keyOf(request), limits) === undefined
 
   // As in etcd, a body that is not a form is ignored, however long it is.
   app.addContentTypeParser('*', (request, _payload, done) => {
     if (request.method === 'DELETE' || (typeOf(request) === 'form' && isKeyWithinLimits(request)))
-      receiveBody(request, budget, done)
+      receiveBody(request, bodyBudget, done)
     else discardBody(request.raw, () => done(null))
   })
-  rewordRejections(app, (rejection, request) => {
+  translateRejections(app, (rejection, request) => {
     const isTooLarge = rejection.reason === 'bodyBytesMax'
     const error = isTooLarge
       ? new KeyApiError(ErrorCode.invalidForm, 'http: POST too large')
       : asKeyError(rejection, request)
-    meter.failed(request.method, error.status)
+    meter.recordFailure(request.method, error.status)
     return error
   })
 
@@ -52,9 +52,9 @@ export async function keysRoutes(
       reply: (result) => {
         if (closing.aborted) reply.raw.shouldKeepAlive = false
         // The response is already in its final form, so bypass fastify's header handling.
-        stream(reply, (response) => sendResponse(response, result))
+        withRawResponse(reply, (response) => sendResponse(response, result))
       },
-      stream: (write) => stream(reply, write),
+      stream: (write) => withRawResponse(reply, write),
       fail: (error) => failReply(reply, error),
     })
   }
@@ -62,13 +62,13 @@ export async function keysRoutes(
     const type = typeOf(request)
     if (typeof type === 'string' || !isKeyWithinLimits(request)) return handler(request, reply)
     replyWith(reply, errorResponse(member, ErrorCode.invalidForm, type.fault))
-    meter.failed(request.method, reply.statusCode)
+    meter.recordFailure(request.method, reply.statusCode)
   }
 
   const withoutBody = { config: { access: 'perKey', bodyBytesMax: 0 } } as const
   const withForm = {
     config: { access: 'perKey', bodyBytesMax: limits.bodyBytesMax },
-    preValidation: queueLargeBodies(large),
+    preValidation: queueLargeBodies(largeWrites),
   } as const
   for (const url of ['/v2/keys', '/v2/keys/*']) {
     app.head(url, withoutBody, handler)

@@ -4,8 +4,8 @@
  * All queued tasks share one slice per event loop iteration, in round-robin order. Tasks that start immediately share a second slice.
  */
 
-/** A task that works until `pause` returns true, which marks the end of the slice. Returns true when it has finished. */
-export type SlicedWork = (pause: () => boolean) => boolean
+/** A task that works until `shouldYield` returns true, which marks the end of the slice. Returns true when it has finished. */
+export type SlicedWork = (shouldYield: () => boolean) => boolean
 
 export class TimeSlicer {
   readonly #sliceMsMax: number
@@ -32,7 +32,7 @@ export class TimeSlicer {
     const leftMs = this.#sliceMsMax - this.#spentMs
     if (leftMs <= 0) return false
     const startMs = performance.now()
-    const isDone = work(pauseAt(startMs + leftMs))
+    const isDone = work(yieldAfter(startMs + leftMs))
     this.#spentMs += performance.now() - startMs
     this.#schedule()
     return isDone
@@ -42,11 +42,11 @@ export class TimeSlicer {
    * A task that finishes early leaves the rest of the slice to the next one. Otherwise each short listing would wait for its own iteration.
    */
   #runSlice(): void {
-    const pause = pauseAt(performance.now() + this.#sliceMsMax)
+    const shouldYield = yieldAfter(performance.now() + this.#sliceMsMax)
     for (let left = this.#queue.length; left > 0; left -= 1) {
       const work = this.#queue.shift() as SlicedWork
-      if (!work(pause)) return void this.#queue.push(work)
-      if (pause()) return
+      if (!work(shouldYield)) return void this.#queue.push(work)
+      if (shouldYield()) return
     }
   }
 
@@ -62,6 +62,6 @@ export class TimeSlicer {
   }
 }
 
-function pauseAt(endMs: number): () => boolean {
+function yieldAfter(endMs: number): () => boolean {
   return () => performance.now() >= endMs
 }

@@ -1,5 +1,5 @@
 /**
- * Renders and caches listings that need no more memory than the response for a single key may.
+ * Renders and caches tiny listings: those of up to 16 KiB, which need no more memory than the response for a single key might.
  *
  * They are sent in one write, and do not count against `listingsMax`. Only the body is cached: permissions and headers are computed for
  * each request.
@@ -16,13 +16,13 @@ const NODE_CHARS = 100
 export class TinyListings {
   readonly #cache: BodyCache<string>
 
-  constructor(keptBytesMax: number) {
-    this.#cache = new BodyCache(keptBytesMax)
+  constructor(bodyCacheBytesMax: number) {
+    this.#cache = new BodyCache(bodyCacheBytesMax)
   }
 
   /** Returns the response body, or undefined if the listing is not tiny. */
   textOf(directory: Node, { recursive, sorted }: ReadRequest, clockMs: number): string | undefined {
-    const nodes = tinyNodes(directory, recursive)
+    const nodes = tinyListingNodes(directory, recursive)
     if (nodes === undefined) return undefined
     const key = { resource: `${+recursive}${+sorted}${directory.key}`, version: versionOf(nodes, clockMs) }
     const cached = this.#cache.find(key)
@@ -34,7 +34,7 @@ export class TinyListings {
 }
 
 /** Returns the directory and all nodes in its listing, or undefined if the listing is not tiny. */
-export function tinyNodes(directory: Node, recursive: boolean): readonly Node[] | undefined {
+export function tinyListingNodes(directory: Node, recursive: boolean): readonly Node[] | undefined {
   let leftChars = TINY_CHARS_MAX
   const nodes = [directory]
   // The loop also visits the nodes that it appends.

@@ -10,7 +10,7 @@ import { ErrorCode } from '../../api.ts'
 import type { WatchResult } from '../../store/watches/watch.ts'
 import type { Watcher } from '../../store/watches/watcher.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import { endWithClient } from '../connections/half-close.ts'
+import { closeOnClientEnd } from '../connections/half-close.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { failRequest } from '../response/internal-errors.ts'
@@ -25,7 +25,7 @@ import {
   type LongLivedResponse,
   overloadResponse,
   sendResponse,
-  successPairs,
+  successHeaders,
 } from './responses.ts'
 
 /** The watches of one server. */
@@ -67,23 +67,23 @@ export class Watches {
       deliver: (event) => {
         try {
           if (!checkAccess()) return true
-          if (request.stream) return this.#fanOut.stream(sink, event)
-          this.#fanOut.finish(response, event)
+          if (request.stream) return this.#fanOut.enqueue(sink, event)
+          this.#fanOut.endPoll(response, event)
         } catch (error) {
           failRequest(response, error)
         }
         return true
       },
-      closed: () => response.destroy(),
-      ready: () => this.#fanOut.ready(sink),
+      onClosed: () => response.destroy(),
+      whenReady: () => this.#fanOut.ready(sink),
     })
     const { socket } = response.req
     if (result.kind !== 'registered') return sendResponse(response, this.#immediateResponse(result, socket))
-    sendHead(response, 200, successPairs(member, result.index))
+    sendHead(response, 200, successHeaders(member, result.index))
     response.flushHeaders()
     // Discard any request body. Left unread, it would pause the connection, and a disconnect would never be noticed.
     response.req.resume()
-    endWithClient(response)
+    closeOnClientEnd(response)
     this.#register(response, result.watcher, socket)
   }
 
@@ -91,7 +91,11 @@ export class Watches {
    * Like `start`, for a long poll on the fast path.
    * @param track Registers the open response, and returns its access check.
    */
-  poll(client: FastPathClient, request: WatchKeyRequest, track: (open: LongLivedResponse) => () => boolean): void {
+  startLongPoll(
+    client: FastPathClient,
+    request: WatchKeyRequest,
+    track: (open: LongLivedResponse) => () => boolean,
+  ): void {
     const member = this.#member
     const { socket } = client
     if (!this.#limit.tryAcquire(socket)) return client.reply(overloadResponse(member, 'watchersMax'))
@@ -102,16 +106,16 @@ export class Watches {
       since: request.since,
       deliver: (event) => {
         try {
-          if (checkAccess()) this.#fanOut.finish(open, event)
+          if (checkAccess()) this.#fanOut.endPoll(open, event)
         } catch (error) {
           client.fail(error)
         }
         return true
       },
-      closed: () => socket.destroy(),
+      onClosed: () => socket.destroy(),
     })
     if (result.kind !== 'registered') return client.reply(this.#immediateResponse(result, socket))
-    const open = client.open(successPairs(member, result.index))
+    const open = client.open(successHeaders(member, result.index))
     const checkAccess = track(open)
     this.#register(open, result.watcher, socket)
   }
@@ -128,7 +132,7 @@ export class Watches {
     if (result.kind === 'found')
       return {
         status: 200,
-        pairs: successPairs(member, result.index),
+        headers: successHeaders(member, result.index),
         body: renderEvent(result.event),
         isChunked: true,
       }

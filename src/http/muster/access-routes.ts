@@ -8,7 +8,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { AccessChangeJson, TokenJson } from '../../api.ts'
 import { type AuthDecision, refuse } from '../../auth/decision.ts'
-import { type DeclaredAccess, decideDeclared } from '../../auth/declared.ts'
+import { type DeclaredAccess, decideDeclaredAccess } from '../../auth/declared.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
 import { hashToken, newToken, tokenIdOf } from '../../auth/token-text.ts'
@@ -50,17 +50,17 @@ export function tokenJson({ id, user, createdMs, expiresMs, note }: Token): Toke
 export async function accessRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
   const { member, guard } = context
   const { records } = guard
-  const waiting = new SharedLimit(WAITING_MAX)
+  const queueLimit = new SharedLimit(WAITING_MAX)
   let last: Promise<unknown> = Promise.resolve()
   const change = async (request: FastifyRequest, decide: () => AuthDecision): Promise<void> => {
-    if (!waiting.tryAcquire(request.socket))
+    if (!queueLimit.tryAcquire(request.socket))
       throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
     const queued = last.then(async () => {
       if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
       throwUnlessChanged(await changeAuthRecords(context, request, { decide, needsAccessCommand: true }))
     })
     last = queued.catch(() => {})
-    await queued.finally(() => waiting.release(request.socket))
+    await queued.finally(() => queueLimit.release(request.socket))
   }
 
   app.get<{ Querystring: { user?: string } }>(
@@ -96,7 +96,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       await quorumReadOrThrow(request.permit)
       const token = records.token(id)
       const decide = (): AuthDecision => decideTokenRevoke(records, id, member.wallNowMs())
-      // An unknown token id must not raise the cluster's feature level.
+      // An unknown token id must not write a log entry, which could raise the cluster's feature level.
       if (token === undefined) throwUnlessChanged(decide())
       await change(request, decide)
       return tokenJson(token as Token)
@@ -110,7 +110,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       if (body.prevIndex !== undefined && body.prevIndex !== records.index) {
         return refuse(412, 'users, roles or tokens have changed since prevIndex, and nothing was written')
       }
-      const decision = decideDeclared(records, body, request.caller.user?.user)
+      const decision = decideDeclaredAccess(records, body, request.caller.user?.user)
       if (decision.kind === 'change') changes = differencesOf(records, decision.puts)
       return decision
     }

@@ -3,24 +3,24 @@
  */
 
 import type { FastifyInstance } from 'fastify'
-import { FOR_OBSERVERS } from '../routing/declarations.ts'
+import { FOR_STATUS_READERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
 import { rootCommandOptions } from './root-command.ts'
 
 /**
- * The result of a leadership transfer. `moved`: another member is already the leader. `nobody`: no member could take over. `silent`: the
- * leader did not respond.
+ * The result of a leadership transfer. `leaderChanged`: another member is already the leader. `noTransferee`: no member could take over.
+ * `noResponse`: the leader did not respond.
  */
 export type LeaderTransferOutcome =
   | { readonly ok: true; readonly leader: string }
-  | { readonly ok: false; readonly reason: 'noLeader' | 'moved' | 'nobody' | 'silent' }
+  | { readonly ok: false; readonly reason: 'noLeader' | 'leaderChanged' | 'noTransferee' | 'noResponse' }
 
-const REFUSALS = {
+const TRANSFER_ERRORS = {
   noLeader: [503, 'there is no leader now, so none can hand over'],
-  moved: [409, 'another member leads now'],
-  nobody: [409, 'no other member could take over: at least one that votes has to be connected and up to date'],
-  silent: [503, 'the leader did not answer: check which member is the leader before you retry'],
+  leaderChanged: [409, 'another member leads now'],
+  noTransferee: [409, 'no other member could take over: at least one that votes has to be connected and up to date'],
+  noResponse: [503, 'the leader did not answer: check which member is the leader before you retry'],
 } as const
 
 export interface ClusterPort {
@@ -33,7 +33,7 @@ export interface ClusterPort {
    * Transfers leadership to another member.
    * @param from If given, the transfer happens only if the member with this id is the leader.
    */
-  handOver(from: string | undefined): Promise<LeaderTransferOutcome>
+  transferLeadership(from: string | undefined): Promise<LeaderTransferOutcome>
 }
 
 const CLUSTER = {
@@ -68,19 +68,19 @@ export async function clusterReportRoutes(
   { cluster }: { readonly cluster: ClusterPort },
 ): Promise<void> {
   // An empty `since` has always meant 0.
-  const lenient = { ...FOR_OBSERVERS, schema: CLUSTER, attachValidation: true }
-  app.get<{ Querystring: { since?: unknown } }>('/muster/v1/cluster', lenient, ({ query }) => {
+  const lenientOptions = { ...FOR_STATUS_READERS, schema: CLUSTER, attachValidation: true }
+  app.get<{ Querystring: { since?: unknown } }>('/muster/v1/cluster', lenientOptions, ({ query }) => {
     const sinceMs = Number(query.since ?? Number.POSITIVE_INFINITY)
     if (Number.isNaN(sinceMs)) throw new HttpError(400, 'since is a time in milliseconds since 1970')
     return cluster.getReport(sinceMs)
   })
 
   const invalidBodyMessage = 'the body must be {}, or have the id of the member that leads in from'
-  const options = rootCommandOptions(LEADER, invalidBodyMessage, { isUnlogged: true })
+  const options = rootCommandOptions(LEADER, invalidBodyMessage, { bypassesRaft: true })
   app.post<{ Body: { from?: string } }>('/muster/v1/leader', options, async ({ body }) => {
-    const result = await cluster.handOver(body.from)
+    const result = await cluster.transferLeadership(body.from)
     if (result.ok) return { leader: result.leader }
-    const [status, message] = REFUSALS[result.reason]
+    const [status, message] = TRANSFER_ERRORS[result.reason]
     throw new HttpError(status, message)
   })
 }

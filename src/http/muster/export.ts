@@ -11,12 +11,12 @@ import { cleanPath, ROOT } from '../../store/tree/path.ts'
 import { rejectionOf } from '../access/permit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'
-import { failureResponse, sendResponse, successPairs } from '../keys/responses.ts'
+import { failureResponse, sendResponse, successHeaders } from '../keys/responses.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_BACKUPS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
-import { stream } from '../routing/reply.ts'
+import { withRawResponse } from '../routing/reply.ts'
 import { errorResponses, indexedResponseOf } from '../routing/schema.ts'
 
 const schema = {
@@ -36,31 +36,32 @@ const schema = {
 
 export async function exportRoutes(
   app: FastifyInstance,
-  { member, audit, slices, limits, createLimit }: RouteContext,
+  { member, audit, slicer, limits, createLimit }: RouteContext,
 ): Promise<void> {
-  const running = createLimit('exportsMax')
+  const exportLimit = createLimit('exportsMax')
   const render = (response: ServerResponse, path: string): void => {
-    if (response.destroyed) return running.release(response.req.socket)
+    if (response.destroyed) return exportLimit.release(response.req.socket)
     const found = member.store.tree.get(path)
-    const pairs = successPairs(member, member.store.storeIndex)
+    const headers = successHeaders(member, member.store.storeIndex)
     const clockMs = member.clockNowMs()
     if ('ok' in found || !found.dir) {
-      running.release(response.req.socket)
+      exportLimit.release(response.req.socket)
       if ('ok' in found) return sendResponse(response, failureResponse(member, found))
-      return send(response, 200, pairs, `{"action":"get","node":${renderNode(found, clockMs)}}\n`)
+      return send(response, 200, headers, `{"action":"get","node":${renderNode(found, clockMs)}}\n`)
     }
     // Only a complete export counts as a backup.
     if (path === ROOT) response.on('finish', () => member.recordExport())
-    const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, pairs }
-    sendListing(response, listing, slices, limits.stallMsMax, () => running.release(response.req.socket))
+    const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, headers }
+    sendListing(response, listing, slicer, limits.stallMsMax, () => exportLimit.release(response.req.socket))
   }
   app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_BACKUPS, schema }, ({ query }, reply) => {
-    if (!running.tryAcquire(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
-    audit.action(reply.request.caller, 'export.taken', { key: query.path })
-    slices.add(() => {
+    if (!exportLimit.tryAcquire(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
+    audit.recordAction(reply.request.caller, 'export.taken', { key: query.path })
+    slicer.add(() => {
       reply.request.permit.revalidate((denial) => {
-        if (denial === undefined) return stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
-        running.release(reply.request.socket)
+        if (denial === undefined)
+          return withRawResponse(reply, (response) => render(response, cleanPath(`/${query.path}`)))
+        exportLimit.release(reply.request.socket)
         reply.send(rejectionOf(denial))
       })
       return true

@@ -1,6 +1,9 @@
-/** Purges the copies of a key's values that rollouts keep in the store. `src/rollout/purge.ts` decides what to remove. */
+/**
+ * Purges the copies of a key's values that rollouts keep in the store. They are kept per cohort: the participants of a rollout group that
+ * follow the same paths. `src/rollout/purge.ts` decides what to remove.
+ */
 import { type PurgedKey, purgeCohort } from '../../rollout/purge.ts'
-import { type CohortKey, groupOf, keysOf, parseCohort, ROLLOUTS_DIR, VALUES_DIR } from '../../rollout/records.ts'
+import { type CohortKey, cohortKeysOf, groupOf, parseCohort, ROLLOUTS_DIR, VALUES_DIR } from '../../rollout/records.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { AccessDenial, Permit } from '../access/permit.ts'
 import { parseTransaction } from '../changes/transaction-body.ts'
@@ -38,11 +41,11 @@ async function purgeDirectory(
 ): Promise<boolean> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
     const { tree } = member.store
-    const own = tree.find(directory)
-    const lane = parseCohort(directory, [own, ...childrenOf(own)].flatMap(filesIn))
-    const stored = filesIn(tree.find(keysOf(directory).values('').slice(0, -1)))
-    const decision = purgeCohort(lane, new Map(stored.map(({ path, value }) => [path, value])), purged)
-    if (decision === 'needed') return false
+    const cohortNode = tree.find(directory)
+    const cohort = parseCohort(directory, [cohortNode, ...childrenOf(cohortNode)].flatMap(filesIn))
+    const stored = filesIn(tree.find(cohortKeysOf(directory).values('').slice(0, -1)))
+    const decision = purgeCohort(cohort, new Map(stored.map(({ path, value }) => [path, value])), purged)
+    if (decision === 'oldValueNeeded') return false
     if (decision.changes.length === 0) return true
     const command = parseTransaction(decision, HTTP_LIMITS, member.wallNowMs())
     const result = await new Promise<ClusterWriteResult | AccessDenial>((done) => permit.write(command, done, false))

@@ -41,7 +41,7 @@ export async function purgeRoutes(app: FastifyInstance, context: RouteContext): 
       new Promise<ClusterWriteResult | AccessDenial>((done) => permit.write({ kind: 'purge', key: path }, done, false))
     const results = await Promise.all([purge(VALUES_DIR), purge(ROLLOUTS_DIR), purge(key)])
     const result = results.find(({ ok }) => !ok) ?? results[2]
-    audit.action(request.caller, 'history.purged', { key }, result.ok)
+    audit.recordAction(request.caller, 'history.purged', { key }, result.ok)
     if ('denied' in result) throw rejectionOf(result)
     if ('condition' in result) throw new HttpError(500, causeOf(result))
     const { tree, storeIndex } = member.store

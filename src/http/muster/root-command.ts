@@ -10,7 +10,7 @@ const BODY_BYTES_MAX = 1024
 export function rootCommandOptions(
   schema: FastifySchema,
   invalidBodyMessage: string,
-  config?: { readonly isUnlogged: true },
+  config?: { readonly bypassesRaft: true },
 ): RouteShorthandOptions {
   return {
     schema,

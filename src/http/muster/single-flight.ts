@@ -13,7 +13,7 @@ interface SingleFlightWaiter {
 
 /** Repeats the computation for as long as requests are waiting. */
 export class SingleFlight {
-  readonly #slices: TimeSlicer
+  readonly #slicer: TimeSlicer
   readonly #begin: () => Generator<void, string, void>
   readonly #waitingMax: number
   #waiting: SingleFlightWaiter[] = []
@@ -23,8 +23,8 @@ export class SingleFlight {
    * @param begin Captures the current state, and returns a generator that computes the text in steps of about a millisecond.
    * @param waitingMax The most requests that may wait for the next computation.
    */
-  constructor(slices: TimeSlicer, waitingMax: number, begin: () => Generator<void, string, void>) {
-    this.#slices = slices
+  constructor(slicer: TimeSlicer, waitingMax: number, begin: () => Generator<void, string, void>) {
+    this.#slicer = slicer
     this.#waitingMax = waitingMax
     this.#begin = begin
   }
@@ -45,7 +45,7 @@ export class SingleFlight {
     this.#busy = true
     let served: readonly SingleFlightWaiter[] = []
     let steps: Generator<void, string, void> | undefined
-    this.#slices.add((pause) => {
+    this.#slicer.add((shouldYield) => {
       if (steps === undefined) {
         served = this.#waiting
         this.#waiting = []
@@ -57,7 +57,7 @@ export class SingleFlight {
           for (const { done } of served) done(next.value)
           break
         }
-        if (pause()) return false
+        if (shouldYield()) return false
       }
       this.#busy = false
       this.#next()

@@ -9,7 +9,7 @@ import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { type AccessDenial, rejectionOf } from '../access/permit.ts'
-import { failureResponse, successPairs } from '../keys/responses.ts'
+import { failureResponse, successHeaders } from '../keys/responses.ts'
 import type { BackupStream, ClusterRefusal } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -43,10 +43,10 @@ export async function snapshotRoutes(
   app: FastifyInstance,
   { member, guard, audit, limits, log, createLimit }: RouteContext,
 ): Promise<void> {
-  const sending = createLimit('exportsMax')
+  const snapshotLimit = createLimit('exportsMax')
   // Any value other than `false` has always meant a quorum read.
-  const lenient = { ...FOR_BACKUPS, schema, attachValidation: true }
-  app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
+  const lenientOptions = { ...FOR_BACKUPS, schema, attachValidation: true }
+  app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenientOptions, async (request, reply) => {
     if (request.query.quorum !== false) {
       const refusal = await new Promise<ClusterRefusal | AccessDenial | undefined>((done) =>
         request.permit.quorumRead(done),
@@ -54,22 +54,22 @@ export async function snapshotRoutes(
       if (refusal !== undefined && 'denied' in refusal) throw rejectionOf(refusal)
       if (refusal !== undefined) return replyWith(reply, failureResponse(member, refusal))
     }
-    if (!sending.tryAcquire(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
+    if (!snapshotLimit.tryAcquire(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
     const response = reply.hijack().raw
     const checkAccess = guard.streams.track(response, request.permit)
     const onOpened = ({ index }: BackupStream): void => {
-      audit.action(request.caller, 'backup.taken', { index })
-      sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
+      audit.recordAction(request.caller, 'backup.taken', { index })
+      sendHead(response, 200, successHeaders(member, index).with(1, 'application/octet-stream'))
     }
     try {
-      await sendBackup(response, member.openSavedState(), onOpened, checkAccess, limits.stallMsMax)
+      await sendBackup(response, member.openBackup(), onOpened, checkAccess, limits.stallMsMax)
     } catch (error) {
       log.error({ err: error }, 'a snapshot could not be sent to its end')
       // A truncated file lacks the digest, so it cannot be mistaken for a complete backup.
       if (response.headersSent) response.destroy()
       else sendMessage(response, 500, [], 'Internal Server Error')
     } finally {
-      sending.release(request.socket)
+      snapshotLimit.release(request.socket)
     }
   })
 }

@@ -6,7 +6,7 @@ import type { FastifyInstance } from 'fastify'
 import type { MemberPort, SelfStats } from '../ports.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_OBSERVERS } from '../routing/declarations.ts'
+import { FOR_STATUS_READERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { FLAG, responseOf } from '../routing/schema.ts'
 import { SingleFlight } from './single-flight.ts'
@@ -31,14 +31,14 @@ const schema = {
 
 export async function statusRoutes(
   app: FastifyInstance,
-  { member, version, slices, limits }: RouteContext,
+  { member, version, slicer, limits }: RouteContext,
 ): Promise<void> {
-  const withDigest = new SingleFlight(slices, limits.listingsMax, () =>
+  const withDigest = new SingleFlight(slicer, limits.listingsMax, () =>
     renderWithDigest(statusOf(member, version), member.store.digestSteps()),
   )
   // Any value other than `true` has always meant no digest.
-  const lenient = { ...FOR_OBSERVERS, schema, attachValidation: true }
-  app.get<{ Querystring: { digest?: unknown } }>('/muster/v1/status', lenient, ({ query }, reply) => {
+  const lenientOptions = { ...FOR_STATUS_READERS, schema, attachValidation: true }
+  app.get<{ Querystring: { digest?: unknown } }>('/muster/v1/status', lenientOptions, ({ query }, reply) => {
     reply.type(JSON_TYPE).header('x-muster-version', version)
     if (query.digest !== true) reply.send(statusOf(member, version))
     else if (!withDigest.request(reply.raw, (text) => reply.send(text)))

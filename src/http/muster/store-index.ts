@@ -7,7 +7,7 @@
 import type { FastifyInstance } from 'fastify'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
 import { type AccessDenial, rejectionOf } from '../access/permit.ts'
-import { failureResponse, successPairs } from '../keys/responses.ts'
+import { failureResponse, successHeaders } from '../keys/responses.ts'
 import type { ClusterWriteResult } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
@@ -53,7 +53,7 @@ export async function storeIndexRoutes(app: FastifyInstance, { member }: RouteCo
       if ('denied' in result) throw rejectionOf(result)
       if (!result.ok) return replyWith(reply, failureResponse(member, result))
       const { index } = result.event
-      replyWith(reply, { status: 200, pairs: successPairs(member, index), body: `{"index":${index}}\n` })
+      replyWith(reply, { status: 200, headers: successHeaders(member, index), body: `{"index":${index}}\n` })
     },
   )
 }

@@ -7,7 +7,7 @@ import type { SharedLimit } from '../clients/shared-limit.ts'
 import { hasBody } from './has-body.ts'
 
 /** Bodies up to this size do not count against the total, and skip the queue in `keys/large-write-queue.ts`. */
-export const SMALL_BYTES_MAX = 16 * 1024
+export const SMALL_BODY_BYTES_MAX = 16 * 1024
 
 /** The limit that kept a body from being read. */
 export interface BodyLimitError {
@@ -28,7 +28,7 @@ const OVER_BUDGET: BodyLimitError = { limit: 'bodiesBytesMax' }
 export function readBody(
   request: IncomingMessage,
   bytesMax: number,
-  budget: SharedLimit,
+  bodyBudget: SharedLimit,
   done: (body: string | BodyLimitError) => void,
 ): void {
   const { socket } = request
@@ -39,7 +39,7 @@ export function readBody(
   let reserved = 0
   let isDone = false
   const releaseBudget = (): void => {
-    if (reserved > 0) budget.release(socket, reserved)
+    if (reserved > 0) bodyBudget.release(socket, reserved)
     reserved = 0
   }
   const finish = (result: string | BodyLimitError): void => {
@@ -64,8 +64,8 @@ export function readBody(
       finish(TOO_LARGE)
       return
     }
-    if (bytes > SMALL_BYTES_MAX) {
-      if (!budget.tryAcquire(socket, bytes - reserved)) {
+    if (bytes > SMALL_BODY_BYTES_MAX) {
+      if (!bodyBudget.tryAcquire(socket, bytes - reserved)) {
         finish(OVER_BUDGET)
         return
       }

@@ -54,8 +54,8 @@ const PAIRS_MAX = 100_000
  */
 export function readPairs(text: string, form: KeysForm): string | undefined {
   let fault: string | undefined
-  for (let at = 0, pairs = 1; at < text.length; pairs += 1) {
-    if (pairs > PAIRS_MAX) return `at most ${PAIRS_MAX} parameters are allowed: write & in a value as %26`
+  for (let at = 0, pairCount = 1; at < text.length; pairCount += 1) {
+    if (pairCount > PAIRS_MAX) return `at most ${PAIRS_MAX} parameters are allowed: write & in a value as %26`
     let end = text.indexOf('&', at)
     if (end < 0) end = text.length
     const from = at

@@ -31,9 +31,9 @@ export function parseTarget(target: string): RequestTarget {
     if (origin === null) return BAD
     rest = rest.slice(origin[0].length)
   }
-  const mark = rest.indexOf('?')
-  const raw = mark < 0 ? rest : rest.slice(0, mark)
-  const query = mark < 0 ? '' : rest.slice(mark + 1)
+  const questionMarkAt = rest.indexOf('?')
+  const raw = questionMarkAt < 0 ? rest : rest.slice(0, questionMarkAt)
+  const query = questionMarkAt < 0 ? '' : rest.slice(questionMarkAt + 1)
   if (hasControl(rest)) return BAD
   if (raw !== '' && PLAIN_PATH.test(raw) && !raw.includes('//') && !raw.includes('/.'))
     return { kind: 'path', path: raw, query }
@@ -42,7 +42,7 @@ export function parseTarget(target: string): RequestTarget {
   const clean = cleanBytes(bytes)
   if (clean === bytes) return { kind: 'path', path: decodeUtf8(bytes), query }
   const location = encodePath(clean) + (query === '' ? '' : `?${query}`)
-  return { kind: 'moved', location: escapeHigh(location), html: escapeHtml(location) }
+  return { kind: 'moved', location: escapeNonAscii(location), html: escapeHtml(location) }
 }
 
 /** Returns the part of the path after `/v2/keys`, or undefined if the path has another prefix. */
@@ -68,7 +68,7 @@ function escapeByte(byte: string): string {
 }
 
 /** Escapes bytes above 0x7f, which a `Location` header must not contain. They can come from the query, which is otherwise kept unchanged. */
-function escapeHigh(text: string): string {
+function escapeNonAscii(text: string): string {
   return text.replace(/[\x80-\xff]/g, escapeByte)
 }
 

@@ -6,35 +6,35 @@
  */
 
 import { type OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import type { HeaderPairs } from '../access/cors.ts'
+import type { HeaderList } from '../access/cors.ts'
 import { HTTP_LIMITS } from '../limits.ts'
-import { closeIfUnread, LARGE_BYTES, LENGTH_BYTES_MAX, prepareHead, TEXT_TYPE } from './send.ts'
+import { closeIfUnread, LARGE_BODY_BYTES, prepareHead, TEXT_TYPE, UNCHUNKED_BYTES_MAX } from './send.ts'
 
 export class EtcdResponse extends ServerResponse {
   /** The CORS headers, which are sent first. The request listener sets them. */
-  cors: HeaderPairs = []
+  cors: HeaderList = []
 
   override writeHead(status: number, ...rest: unknown[]): this {
     const [headers] = rest
     // Only fastify passes an object. A flat array is already in its final form.
     if (typeof headers !== 'object' || Array.isArray(headers)) return super.writeHead(status, ...(rest as []))
-    return super.writeHead(status, this.#pairsOf(headers as OutgoingHttpHeaders))
+    return super.writeHead(status, this.#toHeaderList(headers as OutgoingHttpHeaders))
   }
 
-  #pairsOf(headers: OutgoingHttpHeaders): string[] {
+  #toHeaderList(headers: OutgoingHttpHeaders): string[] {
     const { 'content-length': length, 'content-type': type } = headers
     // Where etcd lets its HTTP library guess the content type, that header comes last.
     const isGuessed = type === TEXT_TYPE && headers['x-content-type-options'] === undefined
-    const pairs: string[] = []
+    const list: string[] = []
     for (const name of Object.keys(headers).sort()) {
       if (name !== 'content-length' && !(isGuessed && name === 'content-type'))
-        pairs.push(canonicalName(name), `${headers[name]}`)
+        list.push(canonicalName(name), `${headers[name]}`)
     }
-    const head = prepareHead(this, pairs)
-    // A number is a length that the route has stated itself.
-    if (typeof length === 'number' || Number(length) <= LENGTH_BYTES_MAX) head.push('Content-Length', `${length}`)
+    const head = prepareHead(this, list)
+    // A numeric length was set by the route itself, and is always sent.
+    if (typeof length === 'number' || Number(length) <= UNCHUNKED_BYTES_MAX) head.push('Content-Length', `${length}`)
     if (isGuessed) head.push('Content-Type', type)
-    if (Number(length) > LARGE_BYTES) process.nextTick(closeIfUnread, this, HTTP_LIMITS.stallMsMax)
+    if (Number(length) > LARGE_BODY_BYTES) process.nextTick(closeIfUnread, this, HTTP_LIMITS.stallMsMax)
     return head
   }
 }

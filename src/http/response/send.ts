@@ -5,44 +5,44 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { HeaderPairs } from '../access/cors.ts'
+import type { HeaderList } from '../access/cors.ts'
 import { HTTP_LIMITS } from '../limits.ts'
 import { hasBody } from '../request/has-body.ts'
 import { httpDate } from './date.ts'
 
 /** The longest body that is sent with a `Content-Length`. Longer ones are chunked, as in etcd. */
-export const LENGTH_BYTES_MAX = 2048
+export const UNCHUNKED_BYTES_MAX = 2048
 /** A larger body may not fit into the kernel's socket buffer. */
-export const LARGE_BYTES = 64 * 1024
+export const LARGE_BODY_BYTES = 64 * 1024
 /** How long the rest of a rejected request body is still received. */
 const LINGER_MS = 5_000
 
 export const JSON_TYPE = 'application/json'
 export const TEXT_TYPE = 'text/plain; charset=utf-8'
 /** The headers of a plain-text error. */
-export const TEXT_PAIRS: HeaderPairs = ['Content-Type', TEXT_TYPE, 'X-Content-Type-Options', 'nosniff']
+export const TEXT_HEADERS: HeaderList = ['Content-Type', TEXT_TYPE, 'X-Content-Type-Options', 'nosniff']
 export const NOT_FOUND = '404 page not found\n'
 
 /**
  * Sends a complete response.
- * @param pairs The headers, without `Date`, `Content-Length` and `Connection`.
+ * @param headers The headers, without `Date`, `Content-Length` and `Connection`.
  * @param body For HEAD, it only determines the length.
  * @param stallMsMax How long the client may leave a large body unread.
  */
 export function send(
   response: ServerResponse,
   status: number,
-  pairs: HeaderPairs,
+  headers: HeaderList,
   body: string,
   stallMsMax = HTTP_LIMITS.stallMsMax,
 ): void {
   if (response.destroyed) return
   const bytes = Buffer.byteLength(body)
-  const head = prepareHead(response, pairs)
-  if (bytes <= LENGTH_BYTES_MAX && status !== 204) head.push('Content-Length', `${bytes}`)
+  const head = prepareHead(response, headers)
+  if (bytes <= UNCHUNKED_BYTES_MAX && status !== 204) head.push('Content-Length', `${bytes}`)
   response.writeHead(status, head)
   response.end(body, bytes === body.length ? 'latin1' : 'utf8')
-  if (bytes > LARGE_BYTES) closeIfUnread(response, stallMsMax)
+  if (bytes > LARGE_BODY_BYTES) closeIfUnread(response, stallMsMax)
 }
 
 /** Closes the connection if the client leaves a large response unread for `stallMsMax`. Call it after `end`. */
@@ -68,9 +68,9 @@ export function closeSocketIfUnread(socket: Socket, stallMsMax: number): void {
  * Responds before the request body has arrived, and then closes the connection. The rest of the body is received and discarded for a while
  * first: closing immediately would make the kernel reset the connection, and the client would lose the response.
  */
-export function sendEarly(response: ServerResponse, status: number, pairs: HeaderPairs, body: string): void {
+export function sendAndClose(response: ServerResponse, status: number, headers: HeaderList, body: string): void {
   const length = ['Content-Length', `${Buffer.byteLength(body)}`, 'Connection', 'close']
-  response.writeHead(status, [...prepareHead(response, pairs), ...length])
+  response.writeHead(status, [...prepareHead(response, headers), ...length])
   if (!hasBody(response.req) || response.req.readableEnded) {
     response.end(body)
     return
@@ -86,22 +86,22 @@ export function sendEarly(response: ServerResponse, status: number, pairs: Heade
 }
 
 /** Sends the status and headers of a response whose length is not known yet. */
-export function sendHead(response: ServerResponse, status: number, pairs: HeaderPairs): void {
-  response.writeHead(status, prepareHead(response, pairs))
+export function sendHead(response: ServerResponse, status: number, headers: HeaderList): void {
+  response.writeHead(status, prepareHead(response, headers))
 }
 
 /** Returns the headers up to and including `Date`. etcd sends neither `Connection` nor `Keep-Alive` on a persistent connection. */
-export function prepareHead(response: ServerResponse & { readonly cors?: HeaderPairs }, pairs: HeaderPairs): string[] {
+export function prepareHead(response: ServerResponse & { readonly cors?: HeaderList }, headers: HeaderList): string[] {
   response.sendDate = false
   if (response.shouldKeepAlive && response.req.httpVersionMinor === 1) response.removeHeader('Connection')
-  return [...(response.cors ?? []), ...pairs, 'Date', httpDate()]
+  return [...(response.cors ?? []), ...headers, 'Date', httpDate()]
 }
 
 export function sendNotFound(response: ServerResponse): void {
-  send(response, 404, TEXT_PAIRS, NOT_FOUND)
+  send(response, 404, TEXT_HEADERS, NOT_FOUND)
 }
 
 /** Sends an error as `{"message":…}`, the format used outside the key API. */
-export function sendMessage(response: ServerResponse, status: number, pairs: HeaderPairs, message: string): void {
-  send(response, status, [...pairs, 'Content-Type', JSON_TYPE], JSON.stringify({ message }))
+export function sendMessage(response: ServerResponse, status: number, headers: HeaderList, message: string): void {
+  send(response, status, [...headers, 'Content-Type', JSON_TYPE], JSON.stringify({ message }))
 }

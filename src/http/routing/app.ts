@@ -1,7 +1,7 @@
 /** Builds a member's fastify instance and registers all route plugins. */
 
 import type { FastifyInstance } from 'fastify'
-import { denialPairs } from '../access/denial.ts'
+import { denialHeaders } from '../access/denial.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { changeRoutes } from '../changes/routes.ts'
 import { clientRoutes } from '../clients/routes.ts'
@@ -18,7 +18,7 @@ import { memberRoutes } from '../etcd/members.ts'
 import { statsRoutes } from '../etcd/stats.ts'
 import type { KeysHandler } from '../keys/handler.ts'
 import { KeyApiError } from '../keys/key-api-error.ts'
-import { errorPairs, unconfirmedResponse } from '../keys/responses.ts'
+import { errorHeaders, unconfirmedResponse } from '../keys/responses.ts'
 import { keysRoutes } from '../keys/routes.ts'
 import { accessRoutes } from '../muster/access-routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
@@ -52,22 +52,22 @@ export interface OptionalResources {
 interface Resources extends OptionalResources {
   readonly keys: KeysHandler
   readonly streams: EventStreams
-  readonly waiters: BlockedQueries
+  readonly blockedQueries: BlockedQueries
 }
 
 /** The caller must still await `ready()`. */
 export function buildApp(context: RouteContext, resources: Resources): FastifyInstance {
-  const { keys, streams, waiters, cluster, consul, setLogLevel = () => {} } = resources
+  const { keys, streams, blockedQueries, cluster, consul, setLogLevel = () => {} } = resources
   return baseApp().register(async (app) => {
     enforceDeclarations(app, context)
     app.setErrorHandler((error, request, reply) => {
       if (error instanceof AccessUnconfirmed) return replyWithError(reply, unconfirmedResponse(context.member))
       if (!(error instanceof KeyApiError)) throw error
-      const pairs = [
-        ...errorPairs(context.member, error.index),
-        ...(error.status === 401 ? denialPairs(request.permit.caller) : []),
+      const headers = [
+        ...errorHeaders(context.member, error.index),
+        ...(error.status === 401 ? denialHeaders(request.permit.caller) : []),
       ]
-      replyWithError(reply, { status: error.status, pairs, body: error.body })
+      replyWithError(reply, { status: error.status, headers, body: error.body })
     })
     app.register(withDisplayName(keysRoutes), { ...context, keys })
     app.register(withDisplayName(authRoutes), { ...context, prefix: '/v2/auth' })
@@ -87,7 +87,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
     app.register(withDisplayName(accessRoutes), context)
     app.register(withDisplayName(purgeRoutes), context)
     if (consul !== undefined)
-      app.register(withDisplayName(consulRoutes), { ...context, ...consul, waiters, prefix: '/v1' })
+      app.register(withDisplayName(consulRoutes), { ...context, ...consul, blockedQueries, prefix: '/v1' })
     if (resources.console !== undefined) app.register(withDisplayName(consoleRoutes), resources.console)
     if (resources.legacyEndpoints)
       app.register(withDisplayName(legacyClusterRoutes), context).register(withDisplayName(moduleRoutes), context)

@@ -13,7 +13,7 @@ import { compileValidator, parseQuery } from './validation.ts'
 declare module 'fastify' {
   interface FastifyContextConfig {
     /** If set, other methods on this path go to the plugin's not-found handler, instead of getting status 405. */
-    readonly passesOtherMethods?: boolean
+    readonly skipsMethodNotAllowed?: boolean
   }
 }
 
@@ -29,7 +29,7 @@ export function baseApp(): FastifyInstance {
     // A member that is loading its data may block the event loop for a long time.
     pluginTimeout: 0,
     routerOptions: {
-      maxParamLength: HTTP_LIMITS.headBytesMax,
+      maxParamLength: HTTP_LIMITS.headerBytesMax,
       querystringParser: parseQuery,
     },
     schemaController: {
@@ -64,7 +64,7 @@ export function baseApp(): FastifyInstance {
     if (error.status === 401) reply.removeHeader('x-etcd-cluster-id')
     const code = error.code === undefined ? '' : `,"code":${jsonString(error.code)}`
     const body = `{"message":${jsonString(error.message)}${code}}`
-    replyWithError(reply, { status: error.status, pairs: ['Content-Type', JSON_TYPE], body })
+    replyWithError(reply, { status: error.status, headers: ['Content-Type', JSON_TYPE], body })
   })
   return app
 }
@@ -80,7 +80,7 @@ function serialize(payload: unknown): string {
 function trackMethods(app: FastifyInstance): (url: string) => readonly string[] | undefined {
   const paths = new Map<string, { readonly pattern: RegExp; readonly methods: readonly string[] }>()
   app.addHook('onRoute', ({ url, method, config }) => {
-    if (config?.passesOtherMethods === true) return
+    if (config?.skipsMethodNotAllowed === true) return
     const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replace(/:\w+/g, '[^/?]+').replace('*', '.*')}(\\?|$)`)
     paths.set(url, { pattern, methods: (paths.get(url)?.methods ?? []).concat(method) })
   })

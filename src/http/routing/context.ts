@@ -15,7 +15,7 @@ export interface RouteContext {
   readonly member: MemberPort
   readonly guard: Guard
   readonly audit: Audit
-  /** See `lockedTo` in `declarations.ts`. */
+  /** Set by `--require-login`. See `requireLoginAccess` in `declarations.ts`. */
   readonly requireLogin: boolean
   readonly enforceLogin: boolean
   readonly log: Log
@@ -24,14 +24,14 @@ export interface RouteContext {
   /** muster's own version. */
   readonly version: string
   /** Schedules the rendering of long responses. */
-  readonly slices: TimeSlicer
+  readonly slicer: TimeSlicer
   /** Limits the writes and quorum reads in flight. */
   readonly inFlight: SharedLimit
-  readonly budget: SharedLimit
+  readonly bodyBudget: SharedLimit
   readonly clients: ClientTable
   /** Creates a `SharedLimit` for one of the `HttpLimits`. Its refusals are recorded in `clients`. */
   readonly createLimit: (limit: keyof HttpLimits) => SharedLimit
-  readonly large: LargeWriteQueue
+  readonly largeWrites: LargeWriteQueue
   /** Aborted when the server closes. */
   readonly closing: AbortSignal
 }

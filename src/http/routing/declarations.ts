@@ -2,7 +2,7 @@
 
 import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
 import type { Access, Caller } from '../access/caller.ts'
-import { denialPairs } from '../access/denial.ts'
+import { denialHeaders } from '../access/denial.ts'
 import type { Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWriteQueue } from '../keys/large-write-queue.ts'
@@ -23,16 +23,19 @@ declare module 'fastify' {
      */
     readonly access: Access | 'anyone' | 'perKey'
     /** Replaces `access` when `--require-login` is set. */
-    readonly lockedTo?: Access
-    /** The route makes a change without a Raft log entry, so no fence protects it. The member catches up before it authorizes a request. */
-    readonly isUnlogged?: true
+    readonly requireLoginAccess?: Access
+    /**
+     * The route makes a change without a Raft log entry, so the store cannot check the caller's access again. The member catches up before
+     * it authorizes a request.
+     */
+    readonly bypassesRaft?: true
     /** If 0, a body is discarded unread. */
     readonly bodyBytesMax: number
     /**
      * A separate limit on the total size of this route's bodies, instead of the server's. A flood of large values then cannot lock out the
      * route.
      */
-    readonly budget?: SharedLimit
+    readonly bodyBudget?: SharedLimit
   }
   interface FastifyRequest {
     /** Not set where `access` is `anyone`. */
@@ -44,7 +47,7 @@ declare module 'fastify' {
 
 /** The options of the most common kinds of route. None of them accepts a body. */
 export const FOR_ANYONE = { config: { access: 'anyone', bodyBytesMax: 0 } } as const
-export const FOR_OBSERVERS = { config: { ...FOR_ANYONE.config, lockedTo: 'user' } } as const
+export const FOR_STATUS_READERS = { config: { ...FOR_ANYONE.config, requireLoginAccess: 'user' } } as const
 export const FOR_BACKUPS = { config: { access: 'backup', bodyBytesMax: 0 } } as const
 export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
 
@@ -52,28 +55,31 @@ export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
  * Installs the hooks that enforce each route's `config`. `request.body` becomes Latin-1 text, or parsed JSON if the route has a body
  * schema.
  */
-export function enforceDeclarations(app: FastifyInstance, { guard, budget, large, requireLogin }: RouteContext): void {
+export function enforceDeclarations(
+  app: FastifyInstance,
+  { guard, bodyBudget, largeWrites, requireLogin }: RouteContext,
+): void {
   app.decorateRequest('permit')
   app.decorateRequest('caller', {
     getter(this: FastifyRequest) {
-      return this.permit?.holder
+      return this.permit?.authorizedCaller
     },
   })
-  app.addContentTypeParser('*', (request, _payload, done) => receiveBody(request, budget, done))
+  app.addContentTypeParser('*', (request, _payload, done) => receiveBody(request, bodyBudget, done))
   app.addHook('onRoute', (route) => {
-    const { lockedTo, bodyBytesMax, isUnlogged } = route.config ?? {}
-    const access = (requireLogin ? lockedTo : undefined) ?? route.config?.access
+    const { requireLoginAccess, bodyBytesMax, bypassesRaft } = route.config ?? {}
+    const access = (requireLogin ? requireLoginAccess : undefined) ?? route.config?.access
     if (access === undefined || bodyBytesMax === undefined) {
       throw new Error(`${route.method} ${route.url} must declare config.access and config.bodyBytesMax`)
     }
     if (route.url.startsWith('/muster/v1/') && route.schema === undefined) {
       throw new Error(`${route.method} ${route.url} must have a schema, from which docs/openapi.yaml is made`)
     }
-    if (route.schema?.body !== undefined) append(route, 'preValidation', queueLargeBodies(large), parseBody)
+    if (route.schema?.body !== undefined) append(route, 'preValidation', queueLargeBodies(largeWrites), parseBody)
     if (access === 'anyone') return
     const grant = (request: FastifyRequest, caller: Caller): boolean => {
-      request.permit = guard.permit(caller)
-      return access === 'perKey' || request.permit.require((now) => now.rejection(access) === undefined)
+      request.permit = guard.createPermit(caller)
+      return access === 'perKey' || request.permit.require((current) => current.rejectionFor(access) === undefined)
     }
     const admit: onRequestHookHandler = (request, reply, done) => {
       if (request.permit?.isValid()) return done()
@@ -82,20 +88,20 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
         if (grant(request, caller) || access === 'perKey') return done()
         const decide = (caughtUpCaller: Caller): void => {
           if (grant(request, caughtUpCaller)) return done()
-          const now = request.permit.caller
-          const rejection = now.rejection(access)
+          const current = request.permit.caller
+          const rejection = current.rejectionFor(access)
           if (rejection instanceof Rejection && rejection.reason === 'unauthorized')
-            addHeaders(reply, denialPairs(now, access))
+            addHeaders(reply, denialHeaders(current, access))
           done(rejection)
         }
         // Catching up cannot help: no role opens such a route to guests. Also, an operator who investigates an outage must get a 401 that
         // prompts for a login.
         if (access !== 'writer' && guard.isAnonymous(caller)) decide(caller)
-        else void guard.reidentifyAfterCatchUp(caller).then((now) => request.socket.destroyed || decide(now))
+        else void guard.reidentifyAfterCatchUp(caller).then((current) => request.socket.destroyed || decide(current))
       })
     }
     if (access !== 'perKey') append(route, 'onRequest', admit)
-    if (isUnlogged) {
+    if (bypassesRaft) {
       append(route, 'preHandler', async () => {
         if (!(await guard.catchUp())) throw new HttpError(503, UNCONFIRMED_TEXT)
       })
@@ -108,21 +114,21 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
 /** Reads a request body, subject to its route's limits. */
 export function receiveBody(
   request: FastifyRequest,
-  shared: SharedLimit,
+  serverBudget: SharedLimit,
   done: (error: Error | null, body?: string) => void,
 ): void {
-  const { bodyBytesMax, budget = shared } = request.routeOptions.config
+  const { bodyBytesMax, bodyBudget = serverBudget } = request.routeOptions.config
   if (request.is404 || bodyBytesMax === 0) done(null)
   else
-    readBody(request.raw, bodyBytesMax, budget, (body) =>
+    readBody(request.raw, bodyBytesMax, bodyBudget, (body) =>
       typeof body === 'string' ? done(null, body) : done(new Rejection(body.limit)),
     )
 }
 
 /** Returns a hook that queues requests with large bodies, so that only a few are processed at a time. */
-export function queueLargeBodies(large: LargeWriteQueue): onRequestHookHandler {
+export function queueLargeBodies(largeWrites: LargeWriteQueue): onRequestHookHandler {
   return (request, reply, done) =>
-    large.add(reply.raw, bodyOf(request).length, done, (limit) => done(new Rejection(limit)))
+    largeWrites.add(reply.raw, bodyOf(request).length, done, (limit) => done(new Rejection(limit)))
 }
 
 /** Returns the body as received, with one character per byte. */

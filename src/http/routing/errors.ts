@@ -37,12 +37,12 @@ export class Rejection extends HttpError {
 /** Thrown instead of a denial when this member may lack the latest users, roles and tokens. Only Consul's API has its own format for it. */
 export class AccessUnconfirmed extends Error {}
 
-/** Translates each `Rejection` in a plugin's routes into another error. If `reword` returns undefined, the original error is used. */
-export function rewordRejections(
+/** Translates each `Rejection` in a plugin's routes into another error. If `translate` returns undefined, the original error is used. */
+export function translateRejections(
   app: FastifyInstance,
-  reword: (rejection: Rejection, request: FastifyRequest) => Error | undefined,
+  translate: (rejection: Rejection, request: FastifyRequest) => Error | undefined,
 ): void {
   app.setErrorHandler((error, request) => {
-    throw (error instanceof Rejection && reword(error, request)) || error
+    throw (error instanceof Rejection && translate(error, request)) || error
   })
 }

@@ -7,10 +7,10 @@ import { type BufferedResponse, STALE_HEADER } from '../keys/responses.ts'
 import type { MemberPort } from '../ports.ts'
 import { hasBody } from '../request/has-body.ts'
 import { failRequest } from '../response/internal-errors.ts'
-import { NOT_FOUND, sendEarly, TEXT_PAIRS } from '../response/send.ts'
+import { NOT_FOUND, sendAndClose, TEXT_HEADERS } from '../response/send.ts'
 
-export function addHeaders(reply: FastifyReply, pairs: BufferedResponse['pairs']): void {
-  for (let at = 0; at < pairs.length; at += 2) reply.header(pairs[at] as string, pairs[at + 1])
+export function addHeaders(reply: FastifyReply, headers: BufferedResponse['headers']): void {
+  for (let at = 0; at < headers.length; at += 2) reply.header(headers[at] as string, headers[at + 1])
 }
 
 /** Adds the staleness header to a plugin's GET responses. For plugins that read this member's local data. */
@@ -21,8 +21,8 @@ export function markStaleReads(app: FastifyInstance, member: MemberPort): void {
   })
 }
 
-export function replyWith(reply: FastifyReply, { status, pairs, body }: BufferedResponse): void {
-  addHeaders(reply, pairs)
+export function replyWith(reply: FastifyReply, { status, headers, body }: BufferedResponse): void {
+  addHeaders(reply, headers)
   reply.code(status).send(body)
 }
 
@@ -31,26 +31,27 @@ export function replyWith(reply: FastifyReply, { status, pairs, body }: Buffered
  * response.
  */
 export function replyWithError(reply: FastifyReply, result: BufferedResponse): void {
-  const isLast = reply.hasHeader('connection') || !reply.raw.shouldKeepAlive
-  if (!isLast || !hasBody(reply.request.raw) || reply.request.body !== undefined) return replyWith(reply, result)
+  const closesConnection = reply.hasHeader('connection') || !reply.raw.shouldKeepAlive
+  if (!closesConnection || !hasBody(reply.request.raw) || reply.request.body !== undefined)
+    return replyWith(reply, result)
   const keptHeaders = ['X-Etcd-Cluster-Id', 'X-Muster-Denial'].filter(
-    (name) => reply.hasHeader(name) && !result.pairs.includes(name),
+    (name) => reply.hasHeader(name) && !result.headers.includes(name),
   )
-  const pairs = [...result.pairs, ...keptHeaders.flatMap((name) => [name, `${reply.getHeader(name)}`])]
-  stream(reply, (response) => sendEarly(response, result.status, pairs, result.body))
+  const headers = [...result.headers, ...keptHeaders.flatMap((name) => [name, `${reply.getHeader(name)}`])]
+  withRawResponse(reply, (response) => sendAndClose(response, result.status, headers, result.body))
 }
 
 export function replyNotFound(reply: FastifyReply, advice = ''): void {
-  replyWith(reply, { status: 404, pairs: TEXT_PAIRS, body: NOT_FOUND + advice })
+  replyWith(reply, { status: 404, headers: TEXT_HEADERS, body: NOT_FOUND + advice })
 }
 
 export function replyNotAllowed(reply: FastifyReply, allowed: readonly string[]): void {
   if (allowed.length > 0) reply.header('allow', allowed.join(','))
-  replyWith(reply, { status: 405, pairs: TEXT_PAIRS, body: 'Method Not Allowed\n' })
+  replyWith(reply, { status: 405, headers: TEXT_HEADERS, body: 'Method Not Allowed\n' })
 }
 
 /** Takes the raw response over from fastify, so that it can be written directly. */
-export function stream(reply: FastifyReply, write: (response: ServerResponse) => void): void {
+export function withRawResponse(reply: FastifyReply, write: (response: ServerResponse) => void): void {
   try {
     write(reply.hijack().raw)
   } catch (error) {

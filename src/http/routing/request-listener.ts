@@ -13,7 +13,7 @@ import { parseTarget } from '../request/target.ts'
 import { httpDate } from '../response/date.ts'
 import { EtcdResponse } from '../response/etcd-response.ts'
 import { failRequest } from '../response/internal-errors.ts'
-import { send, sendEarly, sendHead, TEXT_PAIRS } from '../response/send.ts'
+import { send, sendAndClose, sendHead, TEXT_HEADERS } from '../response/send.ts'
 
 /** Serves one request, or passes it on. */
 export type HttpListener = (request: IncomingMessage, response: ServerResponse) => void
@@ -31,10 +31,10 @@ export function requestListener(cors: Cors, next: HttpListener, isClosing: () =>
       sendProtocolError(response, violation)
       return
     }
-    const pairs = cors.pairs(request)
-    if (response instanceof EtcdResponse) response.cors = pairs
-    if (isFromAnotherSite(request, pairs.length > 0)) {
-      sendEarly(response, 403, TEXT_PAIRS, 'a page of another site may change nothing here: see --cors\n')
+    const headers = cors.headersFor(request)
+    if (response instanceof EtcdResponse) response.cors = headers
+    if (isFromAnotherSite(request, headers.length > 0)) {
+      sendAndClose(response, 403, TEXT_HEADERS, 'a page of another site may change nothing here: see --cors\n')
       return
     }
     const url = request.url ?? '/'
@@ -107,11 +107,11 @@ function sendRedirect(request: IncomingMessage, response: ServerResponse, locati
     send(response, 301, ['Location', location], '')
     return
   }
-  const pairs = ['Content-Type', 'text/html; charset=utf-8', 'Location', location]
+  const headers = ['Content-Type', 'text/html; charset=utf-8', 'Location', location]
   if (isGet) {
-    send(response, 301, pairs, `<a href="${html}">Moved Permanently</a>.\n\n`)
+    send(response, 301, headers, `<a href="${html}">Moved Permanently</a>.\n\n`)
     return
   }
-  sendHead(response, 301, pairs)
+  sendHead(response, 301, headers)
   response.end()
 }

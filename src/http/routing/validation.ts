@@ -56,15 +56,18 @@ function keepLast(query: Record<string, unknown>, { properties }: SchemaObject):
 
 /** Formats an error such as `changes[1]: "value" must be a string, in quotes`. */
 function describeError(error: ErrorObject, rootName: string): string {
-  const steps = error.instancePath
+  const segments = error.instancePath
     .replace(/\/(\d+)/g, '[$1]')
     .split('/')
     .slice(1)
-  const fault = error.parentSchema?.['type'] === 'object' ? objectFault(error) : fieldFault(error, steps.pop() ?? '')
-  return `${steps.join('.') || rootName}: ${fault}`
+  const fault =
+    error.parentSchema?.['type'] === 'object'
+      ? describeObjectError(error)
+      : describeFieldError(error, segments.pop() ?? '')
+  return `${segments.join('.') || rootName}: ${fault}`
 }
 
-function objectFault({ keyword, params, parentSchema = {}, data, message = '' }: ErrorObject): string {
+function describeObjectError({ keyword, params, parentSchema = {}, data, message = '' }: ErrorObject): string {
   if (keyword === 'type') return 'expected an object'
   if (keyword === 'discriminator') return `"${params['tag']}" must be ${parentSchema['$comment']}`
   // Report an unknown field before a missing one, since it may be a misspelling of the missing field.
@@ -74,7 +77,7 @@ function objectFault({ keyword, params, parentSchema = {}, data, message = '' }:
   return keyword === 'required' ? `"${params['missingProperty']}" is missing` : message
 }
 
-function fieldFault(
+function describeFieldError(
   { keyword, params: { limit }, parentSchema = {}, data, message }: ErrorObject,
   name: string,
 ): string {

@@ -13,7 +13,7 @@ import { cgroupLimitBytes } from './cgroup.ts'
 export const HEAP_PERCENT = 80
 
 /** The limit of the container or service, or else the machine's memory. @param configuredBytes The operator's override, or 0 for none. */
-export function allowedBytes(configuredBytes = 0): number {
+export function memoryLimitBytes(configuredBytes = 0): number {
   return Math.min(configuredBytes || cgroupLimitBytes(), totalmem())
 }
 
@@ -22,10 +22,10 @@ export function nodeOptions(args: readonly string[] = process.execArgv): string 
   return [process.env['NODE_OPTIONS'] ?? '', ...args].join(' ').replaceAll('_', '-')
 }
 
-/** Like `allowedBytes`, but lower if V8's heap limit keeps the process from using that much. */
-export function usableBytes(configuredBytes = 0): number {
+/** Like `memoryLimitBytes`, but lower if V8's heap limit keeps the process from using that much. */
+export function usableMemoryBytes(configuredBytes = 0): number {
   // V8's reported limit includes the young generation, which holds no keys. That matters if a small limit was chosen.
   const chosen = [...nodeOptions().matchAll(/--max-old-space-size=([1-9]\d*)/g)].at(-1)?.[1]
   const heapBytes = Math.min(getHeapStatistics().heap_size_limit, Number(chosen ?? Number.POSITIVE_INFINITY) * 2 ** 20)
-  return Math.min(allowedBytes(configuredBytes), Math.floor((heapBytes * 100) / HEAP_PERCENT))
+  return Math.min(memoryLimitBytes(configuredBytes), Math.floor((heapBytes * 100) / HEAP_PERCENT))
 }

@@ -1,10 +1,11 @@
 /**
- * Lets the initial members of a new cluster agree on one bootstrap config: a random incarnation id, and the ids of their data directories.
+ * Lets the initial members of a new cluster agree on one bootstrap config: a random id for this bootstrap of the cluster (its incarnation),
+ * and the ids of their data directories.
  *
  * This is single-decree Paxos without messages: each member publishes its acceptor state and polls those of the others. A state must be on
  * disk before it is published. `decide.ts` decides whether a cluster may be bootstrapped at all.
  *
- * In stored and sent data, `pledge` is the acceptor state and `charter` is the bootstrap config.
+ * In stored and sent data, `pledge` is the acceptor state, `charter` the bootstrap config and `founding` the incarnation.
  */
 
 import type { MemberId } from '../../raft/types.ts'
@@ -42,13 +43,13 @@ export type BootstrapStep =
  * Computes this member's next Paxos step.
  *
  * @param others The statuses of the other initial members that responded, without duplicates.
- * @param size The number of initial members.
+ * @param memberCount The number of initial members.
  * @param incarnation A random id, used if this member proposes a new bootstrap config.
  */
 export function paxosStep(
   self: BootstrapStatus,
   others: readonly BootstrapStatus[],
-  size: number,
+  memberCount: number,
   incarnation: string,
 ): BootstrapStep {
   const all = [self, ...others]
@@ -57,26 +58,26 @@ export function paxosStep(
     disks: Object.fromEntries(all.map((member) => [member.memberId, member.disk])),
     hadOlder: false,
   }
-  if (size === 1) return { chosen: newConfig }
+  if (memberCount === 1) return { chosen: newConfig }
 
   const accepted = all.flatMap(({ pledge }) => pledge.accepted ?? [])
-  const chosen = accepted.find(({ ballot }) => isChosen(all, ballot, size))
+  const chosen = accepted.find(({ ballot }) => isChosen(all, ballot, memberCount))
   if (chosen !== undefined) return { chosen: chosen.charter }
 
   const latest = latestPromise(all)
   if (latest !== undefined) {
     if (hasAccepted(self, latest)) return undefined
-    const offered = all.find((member) => hasAccepted(member, latest))?.pledge.accepted
-    if (offered !== undefined || !hasPromised(self, latest))
-      return { pledge: promiseOrAccept(self.pledge, latest, offered) }
+    const acceptedValue = all.find((member) => hasAccepted(member, latest))?.pledge.accepted
+    if (acceptedValue !== undefined || !hasPromised(self, latest))
+      return { pledge: promiseOrAccept(self.pledge, latest, acceptedValue) }
   }
   if (latest?.by === self.disk) {
     const promisers = all.filter((member) => hasPromised(member, latest))
-    if (!isMajority(promisers, size)) return undefined
+    if (!isMajority(promisers, memberCount)) return undefined
     return { pledge: promiseOrAccept(self.pledge, latest, valueToPropose(promisers, { charter: newConfig })) }
   }
   const isProposerPresent = all.some(({ disk }) => disk === latest?.by)
-  const isFirst = others.every(({ disk }) => self.disk < disk)
-  if (isProposerPresent || !isFirst || !isMajority(all, size)) return undefined
+  const hasLowestDiskId = others.every(({ disk }) => self.disk < disk)
+  if (isProposerPresent || !hasLowestDiskId || !isMajority(all, memberCount)) return undefined
   return { pledge: promiseOrAccept(self.pledge, nextBallot(all, self.disk)) }
 }

@@ -2,8 +2,8 @@
  * Decides what a member does next while its data directory is not bound to a member id: bootstrap, join, rejoin, wait or fail.
  *
  * The decision is a pure function of the member's own state and one round of probes. Any probe may be out of date. So a member starts only
- * when a binding table (`roster`) names its data directory (`disk`), and a lack of responses is never taken as a first start.
- * `join-loop.ts` acts on the decision.
+ * when a binding table names its data directory (`disk`), and a lack of responses is never taken as a first start. `join-loop.ts` acts on
+ * the decision. `types.ts` explains the stored field names and the probe results.
  */
 import type { MemberId } from '../../raft/types.ts'
 import { type BindingTableData, isSameIncarnation } from '../membership/binding-table.ts'
@@ -27,9 +27,9 @@ import {
 
 /** The data directory is bound to `memberId`, so the member can start. `listing` is undefined if it has just bootstrapped the cluster. */
 export interface MemberBinding {
-  readonly kind: 'begin'
+  readonly kind: 'bound'
   readonly memberId: MemberId
-  readonly roster: BindingTableData
+  readonly bindings: BindingTableData
   readonly listing: ClusterListing | undefined
 }
 
@@ -43,9 +43,9 @@ export type AdmissionDecision =
   | MemberBinding
   | AdmissionRejection
   /** Save the new join progress to disk, then probe again. */
-  | { readonly kind: 'pledge'; readonly application: JoinProgress }
+  | { readonly kind: 'saveProgress'; readonly progress: JoinProgress }
   /** Send the requests in order until one succeeds. */
-  | { readonly kind: 'ask'; readonly requests: readonly AddressedJoinRequest[] }
+  | { readonly kind: 'sendRequests'; readonly requests: readonly AddressedJoinRequest[] }
   | { readonly kind: 'wait'; readonly reasons: readonly string[] }
 
 /** A running member of this member's cluster, and the entry in its member list that corresponds to this member. */
@@ -59,12 +59,12 @@ const NO_SECOND_CLUSTER =
   'an initial member holds data, so this one founds no empty cluster. Add it to that cluster with muster member add. To start over instead, ' +
   'stop all members and empty their data directories'
 
-/** @param founding A random incarnation id, used if this member proposes to bootstrap a cluster. */
-export function decide(
+/** @param incarnation A random id for the new cluster, used if this member proposes to bootstrap one. */
+export function decideAdmission(
   joiner: JoiningMember,
   progress: JoinProgress,
   probes: readonly PeerProbeResult[],
-  founding: string,
+  incarnation: string,
 ): AdmissionDecision {
   const listings = probes.flatMap((probe) => ('listing' in probe ? [probe] : []))
   const peers = listings
@@ -73,10 +73,10 @@ export function decide(
   const knownCluster = joiner.state === 'new' ? joiner.identity?.clusterId : undefined
   // Saved to disk, because the member that revealed the earlier data may be restarting during the next probe.
   const hadData =
-    listings.some(({ listing }) => listing.roster?.isForced === true) ||
+    listings.some(({ listing }) => listing.bindings?.isForced === true) ||
     peers.some(({ listedSelf }) => listedSelf !== undefined && listedSelf.clientURLs.length > 0)
   if (hadData && knownCluster !== undefined && knownCluster !== progress.knownCluster) {
-    return { kind: 'pledge', application: { ...progress, knownCluster } }
+    return { kind: 'saveProgress', progress: { ...progress, knownCluster } }
   }
   if (peers.length > 0) return decideJoin(joiner, progress, peers)
   if (joiner.state === 'existing') {
@@ -89,7 +89,7 @@ export function decide(
     return { kind: 'wait', reasons: [...waitReasons(probes, joiner), NO_SECOND_CLUSTER] }
   }
   if (self === undefined) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
-  return decideBootstrap(joiner, progress, self, probes, founding)
+  return decideBootstrap(joiner, progress, self, probes, incarnation)
 }
 
 /** The status to publish to the other initial members. Undefined if this member takes no part in a bootstrap. */
@@ -103,12 +103,12 @@ export function bootstrapStatusOf(
 }
 
 function findSelfIn(
-  { members, roster }: ClusterListing,
+  { members, bindings }: ClusterListing,
   joiner: JoiningMember,
   { disk }: JoinProgress,
 ): RunningPeer['listedSelf'] {
   return (
-    members.find(({ id }) => roster?.disks[id] === disk) ??
+    members.find(({ id }) => bindings?.disks[id] === disk) ??
     members.find(({ id }) => id === joiner.identity?.memberId) ??
     members.find(({ peerURLs }) => sameUrls(joiner.peerUrls, peerURLs)) ??
     members.find(({ peerURLs }) => sameUrls(joiner.advertisedUrls, peerURLs))
@@ -117,16 +117,20 @@ function findSelfIn(
 
 function isOurCluster(
   { listing, listedSelf }: RunningPeer,
-  { state, identity, founding }: JoiningMember,
+  { state, identity, incarnation }: JoiningMember,
   { disk }: JoinProgress,
 ): boolean {
-  const { clusterId, roster } = listing
-  if (founding !== undefined && roster !== undefined && !isSameIncarnation({ founding, hadOlder: false }, roster)) {
+  const { clusterId, bindings } = listing
+  if (
+    incarnation !== undefined &&
+    bindings !== undefined &&
+    !isSameIncarnation({ founding: incarnation, hadOlder: false }, bindings)
+  ) {
     return false
   }
   if (clusterId === identity?.clusterId) return true
   // The flags do not give the id of a cluster that was restored, or whose members have changed.
-  const isListed = listedSelf !== undefined || memberIdOfDisk(roster, disk) !== undefined
+  const isListed = listedSelf !== undefined || memberIdOfDisk(bindings, disk) !== undefined
   return isListed && (state === 'new' || identity === undefined)
 }
 
@@ -135,21 +139,21 @@ function decideBootstrap(
   progress: JoinProgress,
   self: BootstrapStatus,
   probes: readonly PeerProbeResult[],
-  founding: string,
+  incarnation: string,
 ): AdmissionDecision {
-  const seen = probes.flatMap((probe) => ('applicant' in probe ? [probe.applicant] : []))
-  const sameCluster = seen.filter(
+  const statuses = probes.flatMap((probe) => ('applicant' in probe ? [probe.applicant] : []))
+  const sameCluster = statuses.filter(
     ({ clusterId, memberId }) => clusterId === self.clusterId && memberId !== self.memberId,
   )
   const others = [...new Map(sameCluster.map((other) => [other.memberId, other])).values()]
-  const step = paxosStep(self, others, joiner.initialCluster.length, founding)
+  const step = paxosStep(self, others, joiner.initialCluster.length, incarnation)
   if (step === undefined) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
   if ('pledge' in step) {
     const pledged = { clusterId: self.clusterId, pledge: step.pledge }
-    return { kind: 'pledge', application: { ...progress, pledged } }
+    return { kind: 'saveProgress', progress: { ...progress, pledged } }
   }
   if (step.chosen.disks[self.memberId] === self.disk) {
-    return { kind: 'begin', memberId: self.memberId, roster: step.chosen, listing: undefined }
+    return { kind: 'bound', memberId: self.memberId, bindings: step.chosen, listing: undefined }
   }
   const reason = 'the cluster was founded without this disk, and none of the members that founded it answers'
   return { kind: 'wait', reasons: [reason, ...waitReasons(probes, joiner)] }
@@ -158,9 +162,9 @@ function decideBootstrap(
 function decideJoin(joiner: JoiningMember, progress: JoinProgress, peers: readonly RunningPeer[]): AdmissionDecision {
   const { disk } = progress
   for (const { listing, listedSelf } of peers) {
-    const { roster } = listing
-    if (listedSelf !== undefined && roster?.disks[listedSelf.id] === disk)
-      return { kind: 'begin', memberId: listedSelf.id, roster, listing }
+    const { bindings } = listing
+    if (listedSelf !== undefined && bindings?.disks[listedSelf.id] === disk)
+      return { kind: 'bound', memberId: listedSelf.id, bindings, listing }
   }
   const isTaken = (id: MemberId): boolean => wasBoundElsewhere(id, joiner, progress, peers)
   const unbound = peers.filter(({ listedSelf }) => listedSelf !== undefined && !isTaken(listedSelf.id))
@@ -181,11 +185,11 @@ function decideJoin(joiner: JoiningMember, progress: JoinProgress, peers: readon
   }
   const allowed = joiner.mayRejoin || isRetry ? requests : claims
   if (allowed.length === 0) return { kind: 'wait', reasons: peers.map(explainNotAdmitted) }
-  return { kind: 'ask', requests: [...claims, ...allowed.filter((request) => !claims.includes(request))] }
+  return { kind: 'sendRequests', requests: [...claims, ...allowed.filter((request) => !claims.includes(request))] }
 }
 
 function explainNotAdmitted({ url, listing }: RunningPeer): string {
-  if (listing.roster !== undefined) return 'the members that answer have not heard of this one yet'
+  if (listing.bindings !== undefined) return 'the members that answer have not heard of this one yet'
   return `${url} cannot admit a member: it runs etcd or a release before 1.3.0, or is still taking over from etcd`
 }
 
@@ -201,8 +205,8 @@ function wasBoundElsewhere(
   // Data from etcd, or from before binding tables, name no data directory. There the evidence is the client URLs, which a member publishes
   // when it first serves.
   return peers.some(
-    ({ listing: { members, roster } }) =>
-      roster?.disks[id] !== undefined || members.some((member) => member.id === id && member.clientURLs.length > 0),
+    ({ listing: { members, bindings } }) =>
+      bindings?.disks[id] !== undefined || members.some((member) => member.id === id && member.clientURLs.length > 0),
   )
 }
 
@@ -211,8 +215,8 @@ function mayRetry({ state }: JoiningMember, { disk }: JoinProgress, peers: reado
   if (state !== 'new' && state !== 'existing') return false
   if (peers.some(({ listedSelf }) => listedSelf !== undefined && listedSelf.clientURLs.length > 0)) return false
   return peers.some(
-    ({ listing: { roster }, listedSelf }) =>
-      (listedSelf === undefined ? memberIdOfDisk(roster, disk) : roster?.disks[listedSelf.id]) !== undefined,
+    ({ listing: { bindings }, listedSelf }) =>
+      (listedSelf === undefined ? memberIdOfDisk(bindings, disk) : bindings?.disks[listedSelf.id]) !== undefined,
   )
 }
 
@@ -236,17 +240,17 @@ function joinRequestsTo(
   joiner: JoiningMember,
   { disk, replaces }: JoinProgress,
 ): readonly AddressedJoinRequest[] {
-  const { clusterId, roster } = listing
+  const { clusterId, bindings } = listing
   // After an interrupted replacement, the binding table names a data directory whose id is not in the member list.
-  const memberId = listedSelf?.id ?? memberIdOfDisk(roster, disk) ?? replaces ?? joiner.identity?.memberId
-  if (memberId === undefined || roster === undefined) return []
+  const memberId = listedSelf?.id ?? memberIdOfDisk(bindings, disk) ?? replaces ?? joiner.identity?.memberId
+  if (memberId === undefined || bindings === undefined) return []
   const peerUrls = listedSelf?.peerURLs ?? joiner.peerUrls
-  const joinRequest = { clusterId, founding: roster.founding, memberId, disk, peerUrls }
+  const joinRequest = { clusterId, founding: bindings.founding, memberId, disk, peerUrls }
   return [{ url, joinRequest: { kind: joiner.state === 'damaged' ? 'confirm' : kind, ...joinRequest } }]
 }
 
-function memberIdOfDisk(roster: BindingTableData | undefined, disk: string): MemberId | undefined {
-  return Object.entries(roster?.disks ?? {}).find(([, known]) => known === disk)?.[0] as MemberId | undefined
+function memberIdOfDisk(bindings: BindingTableData | undefined, disk: string): MemberId | undefined {
+  return Object.entries(bindings?.disks ?? {}).find(([, known]) => known === disk)?.[0] as MemberId | undefined
 }
 
 /** Explains for the log why these probe results allow no progress. */

@@ -2,14 +2,14 @@
  * Turns a data directory that is not bound to a member id into one that a replica can start on.
  *
  * `join-loop.ts` obtains the binding. The id of the data directory is stored in the same log as its votes, so neither can outlive the
- * other.
+ * other. The log metadata holds the join progress under the name `application`.
  */
 import type { MemberJson } from '../../api.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import type { Disk, MemberIdentity, StoredMemberState } from '../disk.ts'
 import type { BindingTableData } from '../membership/binding-table.ts'
 import { bindingMetadata, saveState } from '../saving/save-state.ts'
-import { bootstrap, type InitialMember, initialIdentity } from '../start/bootstrap.ts'
+import { bootstrapState, type InitialMember, initialIdentity } from '../start/bootstrap.ts'
 import { joiningState } from '../start/joining.ts'
 import { type JoinLoopPorts, runJoinLoop } from './join-loop.ts'
 import type { AdmissionRejection } from './rejections.ts'
@@ -31,38 +31,40 @@ export interface StartFlags {
 export interface LostMemberInfo extends MemberIdentity {
   /** All members, including this one. */
   readonly members: readonly MemberJson[]
-  /** The cluster incarnation. Absent in records of format 2. */
+  /** The cluster incarnation: the random id that was chosen at bootstrap. Absent in data format 2. */
   readonly founding?: string
 }
 
 /** The contents of a data directory that is not bound to a member id. */
 export type UnboundDirectory =
-  | { readonly holds: 'nothing' }
-  | { readonly holds: 'backup'; readonly restored: StoredMemberState }
-  | { readonly holds: 'lost' | 'damaged'; readonly past: LostMemberInfo | undefined }
+  | { readonly contents: 'nothing' }
+  | { readonly contents: 'backup'; readonly restored: StoredMemberState }
+  | { readonly contents: 'lost' | 'damaged'; readonly formerMember: LostMemberInfo | undefined }
 
 export function joiningMemberOf(flags: StartFlags, directory: UnboundDirectory): JoiningMember {
   const { name, peerUrls, initialCluster, token, mayRejoin } = flags
   const urlsFromFlags = initialCluster.filter((member) => member.name !== name).flatMap((member) => member.peerUrls)
-  const joiner = { name, peerUrls, advertisedUrls: peerUrls, initialCluster, mayRejoin, founding: undefined }
-  if (directory.holds === 'nothing') {
+  const joiner = { name, peerUrls, advertisedUrls: peerUrls, initialCluster, mayRejoin, incarnation: undefined }
+  if (directory.contents === 'nothing') {
     const state = flags.initialClusterState
     const identity = state === 'new' ? initialIdentity(initialCluster, name, token) : undefined
     return { ...joiner, state, identity, otherUrls: urlsFromFlags }
   }
-  const past =
-    directory.holds === 'backup'
+  const formerMember =
+    directory.contents === 'backup'
       ? { ...directory.restored.raft.identity, members: directory.restored.store.members.list() }
-      : directory.past
-  const listed = past?.members.filter(({ id }) => id !== past.memberId).flatMap(({ peerURLs }) => peerURLs) ?? []
+      : directory.formerMember
+  const listed =
+    formerMember?.members.filter(({ id }) => id !== formerMember.memberId).flatMap(({ peerURLs }) => peerURLs) ?? []
   const known = {
     ...joiner,
-    identity: past && { clusterId: past.clusterId, memberId: past.memberId },
+    identity: formerMember && { clusterId: formerMember.clusterId, memberId: formerMember.memberId },
     // Most members are restarted without their original flags.
-    peerUrls: past?.members.find(({ id }) => id === past.memberId)?.peerURLs ?? peerUrls,
+    peerUrls: formerMember?.members.find(({ id }) => id === formerMember.memberId)?.peerURLs ?? peerUrls,
     otherUrls: [...new Set([...listed, ...urlsFromFlags])],
   }
-  if (directory.holds !== 'backup') return { ...known, state: directory.holds, founding: directory.past?.founding }
+  if (directory.contents !== 'backup')
+    return { ...known, state: directory.contents, incarnation: directory.formerMember?.founding }
   const initialMembers = directory.restored.store.members
     .list()
     .map((member) => ({ name: member.name, peerUrls: member.peerURLs }))
@@ -70,10 +72,10 @@ export function joiningMemberOf(flags: StartFlags, directory: UnboundDirectory):
   return { ...known, state: 'restored', initialCluster: initialMembers, mayRejoin: false }
 }
 
-/** A member whose data directory is bound to its id. `roster` is its binding table. */
+/** A member whose data directory is bound to its id. */
 export interface Enrolled extends StoredMemberState {
   readonly kind: 'enrolled'
-  readonly roster: BindingTableData
+  readonly bindings: BindingTableData
 }
 
 /** The progress that an earlier, unfinished start has saved. */
@@ -101,19 +103,19 @@ export async function enroll(
     (next) => disk.write({ metadata: { application: next } }, true),
     ports,
   )
-  if (result.kind === 'refuse') return result
+  if (result.kind === 'rejected') return result
   if (result.kind === 'confirmed') throw new TypeError('damaged data are set aside before a member is enrolled')
 
-  const { memberId, roster, listing } = result
-  if (directory.holds === 'backup') {
-    await disk.write({ metadata: bindingMetadata(roster) }, true)
-    return { kind: 'enrolled', ...directory.restored, roster }
+  const { memberId, bindings, listing } = result
+  if (directory.contents === 'backup') {
+    await disk.write({ metadata: bindingMetadata(bindings) }, true)
+    return { kind: 'enrolled', ...directory.restored, bindings }
   }
   const isInitialMember = joiner.state === 'new' && memberId === joiner.identity?.memberId
   const { raft, store } =
     listing === undefined || (isInitialMember && listing.clusterId === joiner.identity?.clusterId)
-      ? bootstrap(initialCluster, flags.name, token, options)
+      ? bootstrapState(initialCluster, flags.name, token, options)
       : joiningState(listing.clusterId, memberId, listing.members, options)
-  await saveState(disk, { raft, store }, bindingMetadata(roster))
-  return { kind: 'enrolled', raft, store, roster }
+  await saveState(disk, { raft, store }, bindingMetadata(bindings))
+  return { kind: 'enrolled', raft, store, bindings }
 }

@@ -1,5 +1,6 @@
 /**
- * Handles join requests on a running member, by binding a member id to the requester's data directory.
+ * Handles join requests on a running member, by binding a member id to the requester's data directory. In a request, `disk` is the id of
+ * that directory, and `founding` the cluster incarnation: the random id that was chosen at bootstrap.
  *
  * Every change goes through the log, so all members agree on the one data directory of an id. An id whose data are lost is never reused,
  * because its votes and acknowledgements are lost too. It is removed, and a new id is added with the same peer URLs. Every step is
@@ -32,15 +33,15 @@ export async function handleJoinRequest(parts: JoinHandlerParts, request: JoinRe
     return { kind: await grant(parts, request) }
   } catch (error) {
     if (!(error instanceof RetryLaterError)) throw error
-    return { kind: 'notNow', reason: error.message }
+    return { kind: 'retryLater', reason: error.message }
   }
 }
 
 async function grant(parts: JoinHandlerParts, request: JoinRequest): Promise<'done' | 'removed'> {
   const { kind, memberId: id, disk } = request
   const { members } = parts.replica.store
-  const { founding, disks } = parts.replica.members.bindings.data
-  if (founding !== request.founding) throw new RetryLaterError('this member belongs to another founding')
+  const { founding: incarnation, disks } = parts.replica.members.bindings.data
+  if (incarnation !== request.founding) throw new RetryLaterError('this member belongs to another founding')
   if (members.isRemoved(id)) {
     // The log records which data directory replaces a removed id. If there is none, an operator removed the member.
     const successor = successorId(id, disk)

@@ -1,12 +1,13 @@
 /**
- * The loop that obtains a member binding: probe the peers, decide (`decide.ts`), act and repeat.
+ * The loop that gets a member id bound to this data directory: probe the peers, decide (`decide.ts`), act and repeat.
  *
  * Progress is saved to disk before any peer can see it, so the next start can resume after an interruption at any point. All I/O goes
- * through `JoinLoopPorts`, so the simulator runs the same code.
+ * through `JoinLoopPorts`, so the simulator runs the same code. A probe result with `applicant` comes from a member that also waits to
+ * bootstrap.
  */
 import type { Log } from '../../platform/logger.ts'
 import type { BootstrapStatus } from './bootstrap-config.ts'
-import { type AddressedJoinRequest, bootstrapStatusOf, decide, type MemberBinding } from './decide.ts'
+import { type AddressedJoinRequest, bootstrapStatusOf, decideAdmission, type MemberBinding } from './decide.ts'
 import { type AdmissionRejection, memberRemovedRejection } from './rejections.ts'
 import type { JoiningMember, JoinProgress, JoinResponse, PeerProbeResult } from './types.ts'
 
@@ -14,10 +15,10 @@ export interface JoinLoopPorts {
   /** Fetches the status of each of these peer URLs. Never rejects. */
   probe(urls: readonly string[]): Promise<readonly PeerProbeResult[]>
   /** Sends a join request. Never rejects. */
-  request(request: AddressedJoinRequest): Promise<JoinResponse>
+  sendJoinRequest(sendJoinRequest: AddressedJoinRequest): Promise<JoinResponse>
   /** Sets the bootstrap status that peers get when they probe this member. Undefined withdraws it. */
   publishStatus(status: BootstrapStatus | undefined): Promise<void>
-  pause(ms: number): Promise<void>
+  sleep(ms: number): Promise<void>
   /** Returns a globally unique id. */
   randomId(): string
   readonly log: Log
@@ -58,15 +59,15 @@ export async function runJoinLoop(
   const backoff = new JoinBackoff(ports)
   for (;;) {
     const probes = await ports.probe(joiner.otherUrls)
-    const decision = decide(joiner, progress, probes, ports.randomId())
-    if (decision.kind === 'refuse') return decision
-    if (decision.kind === 'begin') return joiner.state === 'damaged' ? { kind: 'confirmed' } : decision
+    const decision = decideAdmission(joiner, progress, probes, ports.randomId())
+    if (decision.kind === 'rejected') return decision
+    if (decision.kind === 'bound') return joiner.state === 'damaged' ? { kind: 'confirmed' } : decision
 
-    await save(decision.kind === 'pledge' ? decision.application : progress)
-    if (decision.kind !== 'ask') {
+    await save(decision.kind === 'saveProgress' ? decision.progress : progress)
+    if (decision.kind !== 'sendRequests') {
       const status = bootstrapStatusOf(joiner, progress)
       await ports.publishStatus(status)
-      if (decision.kind === 'pledge') continue
+      if (decision.kind === 'saveProgress') continue
       if (status === undefined) await backoff.waitToRejoin(decision.reasons)
       else
         await backoff.waitForInitialMembers(decision.reasons, probes.filter((result) => 'applicant' in result).length)
@@ -83,11 +84,11 @@ export async function runJoinLoop(
       const result = await sendUnlessDuplicate(request, ports)
       if (result.kind === 'removed') return memberRemovedRejection(request.url)
       if (result.kind === 'done' && kind === 'confirm') return { kind: 'confirmed' }
-      if (result.kind !== 'notNow') break
+      if (result.kind !== 'retryLater') break
       reasons.push(result.reason)
     }
     if (reasons.length === decision.requests.length) await backoff.waitToRejoin(reasons)
-    else await ports.pause(STEP_MS)
+    else await ports.sleep(STEP_MS)
   }
 }
 
@@ -103,9 +104,9 @@ async function sendUnlessDuplicate(request: AddressedJoinRequest, ports: JoinLoo
   const { kind, clusterId, peerUrls } = request.joinRequest
   const ownUrlProbes = kind === 'claim' ? [] : await ports.probe(peerUrls)
   if (ownUrlProbes.some((probe) => 'listing' in probe && probe.listing.clusterId === clusterId)) {
-    return { kind: 'notNow', reason: 'another process runs as this member, at its peer URLs: stop one of the two' }
+    return { kind: 'retryLater', reason: 'another process runs as this member, at its peer URLs: stop one of the two' }
   }
-  return ports.request(request)
+  return ports.sendJoinRequest(request)
 }
 
 /** Pauses between rounds, and logs the reasons when they change. */
@@ -120,14 +121,15 @@ class JoinBackoff {
 
   waitToRejoin(reasons: readonly string[]): Promise<void> {
     this.#logReasons('this member waits to rejoin its cluster, and retries every second', reasons)
-    return this.#pause(RETRY_MS)
+    return this.#sleep(RETRY_MS)
   }
 
-  /** @param present How many other initial members are waiting too. */
-  waitForInitialMembers(reasons: readonly string[], present: number): Promise<void> {
-    const isLong = this.#waitedMs >= BOOTSTRAP_QUIET_MS
-    if (isLong) this.#logReasons('this member is new, and waits until it can reach a majority of the cluster', reasons)
-    return this.#pause(present > 0 && !isLong ? STEP_MS : BOOTSTRAP_POLL_MS)
+  /** @param waitingCount How many other initial members are waiting too. */
+  waitForInitialMembers(reasons: readonly string[], waitingCount: number): Promise<void> {
+    const hasWaitedLong = this.#waitedMs >= BOOTSTRAP_QUIET_MS
+    if (hasWaitedLong)
+      this.#logReasons('this member is new, and waits until it can reach a majority of the cluster', reasons)
+    return this.#sleep(waitingCount > 0 && !hasWaitedLong ? STEP_MS : BOOTSTRAP_POLL_MS)
   }
 
   #logReasons(summary: string, reasons: readonly string[]): void {
@@ -137,8 +139,8 @@ class JoinBackoff {
     this.#ports.log.warn({}, sentence)
   }
 
-  #pause(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     this.#waitedMs += ms
-    return this.#ports.pause(ms)
+    return this.#ports.sleep(ms)
   }
 }

@@ -24,17 +24,17 @@ interface Acceptor<Value = unknown> {
 
 /** Promises `ballot`, or accepts it if a value is given. Returns the state unchanged if a later ballot was already promised. */
 export function promiseOrAccept<Value extends object, By extends string>(
-  pledge: AcceptorState<Value, By>,
+  state: AcceptorState<Value, By>,
   ballot: Ballot<By>,
   value?: Value,
 ): AcceptorState<Value, By> {
-  if (compareBallots(ballot, pledge.promised) < 0) return pledge
-  return value === undefined ? { ...pledge, promised: ballot } : { promised: ballot, accepted: { ...value, ballot } }
+  if (compareBallots(ballot, state.promised) < 0) return state
+  return value === undefined ? { ...state, promised: ballot } : { promised: ballot, accepted: { ...value, ballot } }
 }
 
 export function latestPromise(acceptors: readonly Acceptor[]): Ballot | undefined {
   return acceptors
-    .flatMap(({ pledge }) => pledge.promised ?? [])
+    .flatMap(({ pledge: state }) => state.promised ?? [])
     .sort(compareBallots)
     .at(-1)
 }
@@ -43,12 +43,12 @@ export function nextBallot<By extends string>(acceptors: readonly Acceptor[], by
   return { round: (latestPromise(acceptors)?.round ?? 0) + 1, by }
 }
 
-export function hasPromised({ pledge }: Acceptor, ballot: Ballot): boolean {
-  return compareBallots(pledge.promised, ballot) === 0
+export function hasPromised({ pledge: state }: Acceptor, ballot: Ballot): boolean {
+  return compareBallots(state.promised, ballot) === 0
 }
 
-export function hasAccepted({ pledge }: Acceptor, ballot: Ballot): boolean {
-  return compareBallots(pledge.accepted?.ballot, ballot) === 0
+export function hasAccepted({ pledge: state }: Acceptor, ballot: Ballot): boolean {
+  return compareBallots(state.accepted?.ballot, ballot) === 0
 }
 
 /**
@@ -56,17 +56,19 @@ export function hasAccepted({ pledge }: Acceptor, ballot: Ballot): boolean {
  * down.
  */
 export function valueToPropose<Value>(promisers: readonly Acceptor<Value>[], own: Value): Value {
-  const latest = promisers.map(({ pledge }) => pledge.accepted).sort((a, b) => compareBallots(b?.ballot, a?.ballot))[0]
+  const latest = promisers
+    .map(({ pledge: state }) => state.accepted)
+    .sort((a, b) => compareBallots(b?.ballot, a?.ballot))[0]
   return latest ?? own
 }
 
-export function isChosen(acceptors: readonly Acceptor[], ballot: Ballot, size: number): boolean {
+export function isChosen(acceptors: readonly Acceptor[], ballot: Ballot, memberCount: number): boolean {
   const accepters = acceptors.filter((acceptor) => hasAccepted(acceptor, ballot))
-  return isMajority(accepters, size)
+  return isMajority(accepters, memberCount)
 }
 
-export function isMajority(members: readonly unknown[], size: number): boolean {
-  return members.length > size / 2
+export function isMajority(members: readonly unknown[], memberCount: number): boolean {
+  return members.length > memberCount / 2
 }
 
 /** An undefined ballot sorts before all others. */

@@ -5,22 +5,22 @@ import type { MemberId } from '../../raft/types.ts'
 import { type ClusterListing, type JoiningMember, sameUrls } from './types.ts'
 
 export interface AdmissionRejection {
-  readonly kind: 'refuse'
+  readonly kind: 'rejected'
   readonly code:
     | 'MUSTER_JOIN_FAILED'
     | 'MUSTER_ALREADY_BOOTSTRAPPED'
     | 'MUSTER_MEMBER_REMOVED'
     | 'MUSTER_RESTORED_ALONE'
-  readonly sentence: string
+  readonly message: string
 }
 
-export const ROLLED_BACK =
+export const ROLLED_BACK_MESSAGE =
   'this member lacks writes that it has acknowledged, so the others refuse it: its data directory is an old copy, or its disk lost them'
 
 export const NO_PEER_RESPONDED: AdmissionRejection = {
-  kind: 'refuse',
+  kind: 'rejected',
   code: 'MUSTER_JOIN_FAILED',
-  sentence: 'cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs',
+  message: 'cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs',
 }
 
 /**
@@ -28,22 +28,22 @@ export const NO_PEER_RESPONDED: AdmissionRejection = {
  */
 export function memberRemovedRejection(reportedBy?: string): AdmissionRejection {
   const by = reportedBy === undefined ? '' : `, says ${reportedBy}`
-  const sentence = `this member was removed from the cluster${by}: to use it again, add it as a new member with another data directory`
-  return { kind: 'refuse', code: 'MUSTER_MEMBER_REMOVED', sentence }
+  const message = `this member was removed from the cluster${by}: to use it again, add it as a new member with another data directory`
+  return { kind: 'rejected', code: 'MUSTER_MEMBER_REMOVED', message }
 }
 
 /** The member id is already bound to another data directory. */
 export function alreadyBootstrappedRejection(id: MemberId): AdmissionRejection {
-  const sentence = `member ${id} has already been bootstrapped, as the others know, and its data are not in its data directory`
-  return { kind: 'refuse', code: 'MUSTER_ALREADY_BOOTSTRAPPED', sentence }
+  const message = `member ${id} has already been bootstrapped, as the others know, and its data are not in its data directory`
+  return { kind: 'rejected', code: 'MUSTER_ALREADY_BOOTSTRAPPED', message }
 }
 
 /** The member was restored from a backup, but its id is already bound to another data directory. */
 export function restoredAloneRejection(id: MemberId): AdmissionRejection {
-  const sentence =
+  const message =
     `this member was restored from a backup, but its cluster runs already and knows another disk as member ${id}. ` +
     'To bring this member back, start it with another data directory and --damaged-data=rejoin. To go back to the backup, stop and restore all members'
-  return { kind: 'refuse', code: 'MUSTER_RESTORED_ALONE', sentence }
+  return { kind: 'rejected', code: 'MUSTER_RESTORED_ALONE', message }
 }
 
 /** Checks a joining member's `--initial-cluster` against the member list. Names are not compared, since a member that never ran has none. */
@@ -73,5 +73,5 @@ function invalidPeerUrlsRejection({ clusterId, members }: ClusterListing, reason
     return `&{ID:${id} RaftAttributes:{${urls}} Attributes:{Name:${name} ClientURLs:[${clientURLs.join(' ')}]}}`
   })
   const cluster = `{ClusterID:${clusterId} Members:[${listed.join(' ')}] RemovedMemberIDs:[]}`
-  return { kind: 'refuse', code: 'MUSTER_JOIN_FAILED', sentence: `error validating peerURLs ${cluster}: ${reason}` }
+  return { kind: 'rejected', code: 'MUSTER_JOIN_FAILED', message: `error validating peerURLs ${cluster}: ${reason}` }
 }

@@ -2,7 +2,7 @@
  * Types for a member that is joining or bootstrapping a cluster, and for the responses of its peers.
  *
  * Such a member needs a member binding, which ties a member id to the one data directory that may vote under it. In stored and sent data,
- * `disk` is the id of a data directory, `founding` the id of a cluster incarnation and `roster` the binding table.
+ * `disk` is the id of a data directory, and `founding` the cluster incarnation: the random id that was chosen at bootstrap.
  */
 import type { MemberJson } from '../../api.ts'
 import type { MemberId } from '../../raft/types.ts'
@@ -28,7 +28,7 @@ export interface JoiningMember {
   /** The identity that it would have as an initial member (`new`, `restored`), or its former identity if that is known. */
   readonly identity: MemberIdentity | undefined
   /** The cluster incarnation that its lost data belonged to, if that is known. */
-  readonly founding: string | undefined
+  readonly incarnation: string | undefined
   /** The initial members. For `existing`, all members. */
   readonly initialCluster: readonly InitialMember[]
   /** The peer URLs to probe. */
@@ -55,8 +55,11 @@ export interface JoinProgress {
 export interface ClusterListing {
   readonly clusterId: string
   readonly members: readonly (MemberJson & { readonly id: MemberId })[]
-  /** The binding table. Absent if the list comes from etcd, or from a member that is still taking over from etcd. */
-  readonly roster?: BindingTableData
+  /**
+   * The binding table, which holds all member bindings. Absent if the list comes from etcd, or from a member that is still taking over from
+   * etcd.
+   */
+  readonly bindings?: BindingTableData
 }
 
 /** The result of probing a peer URL: a member list, the bootstrap status of a waiting member (`applicant`), or a failure. */
@@ -84,7 +87,9 @@ export interface JoinRequest {
 }
 
 /** `done` guarantees nothing, so the joining member probes the cluster again. */
-export type JoinResponse = { readonly kind: 'done' | 'removed' } | { readonly kind: 'notNow'; readonly reason: string }
+export type JoinResponse =
+  | { readonly kind: 'done' | 'removed' }
+  | { readonly kind: 'retryLater'; readonly reason: string }
 
 /** Whether both lists have the same URLs, in any order. Only `localhost` is resolved, so that startup does not depend on DNS. */
 export function sameUrls(a: readonly string[], b: readonly string[]): boolean {

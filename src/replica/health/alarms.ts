@@ -22,13 +22,16 @@ export type WarningCode =
   | 'MUSTER_LOW_SPACE'
   /** The store comes close to what this member's memory can hold. */
   | 'MUSTER_LOW_MEMORY'
-  /** The catalog, DNS or another view of the keys leaves something out. */
+  /** The service catalog, DNS or another view that is derived from the keys omits some of them. */
   | 'MUSTER_VIEW_INCOMPLETE'
   /** Too few members have disk space, or one has no memory left. Writes that would grow the store are rejected. */
   | 'MUSTER_NO_SPACE'
   /** This member's wall clock differs from those of the others. */
   | 'MUSTER_CLOCK_DIFFERS'
-  /** A peer is rejected because it belongs to another cluster incarnation, or its or our data directory is not the one bound to that id. */
+  /**
+   * A peer is rejected because its data come from a separate bootstrap of the cluster, or because its or our data directory is not the one
+   * bound to that member id.
+   */
   | 'MUSTER_FOREIGN_DATA'
   /** For some seconds this member could not confirm that its data is current. */
   | 'MUSTER_STALE'
@@ -36,11 +39,11 @@ export type WarningCode =
   | 'MUSTER_MASS_EXPIRY'
   /** A certificate of this member expires soon, or has expired. */
   | 'MUSTER_CERTIFICATE_EXPIRES'
-  /** Others would refuse the certificate in this member's files. */
+  /** Other members or clients would reject the certificate in this member's files. */
   | 'MUSTER_CERTIFICATE_UNUSABLE'
-  /** The member's folder describes a different cluster than its data. */
+  /** The member's folder (the configuration that `muster init` wrote) describes a different cluster than its data. */
   | 'MUSTER_FOLDER_MISMATCH'
-  /** The member's folder requires logins, but guests have access to all keys. */
+  /** The member's folder requires logins, but unauthenticated clients have access to all keys. */
   | 'MUSTER_OPEN_TO_GUESTS'
 
 export interface MemberAlarm {

@@ -28,12 +28,12 @@ export class LogConflictAlarm {
     const name = this.#members.get(member)?.name ?? ''
     const other = name === '' ? member : `"${name}" (${member})`
     switch (kind) {
-      case 'refused':
+      case 'rejectedLeader':
         return (
           `member ${other} leads, but lacks entries that are committed here, up to index ${index}: its disk lost them. This member keeps ` +
           'them and follows no leader. Copy what is missing from its keys, then remove it from the cluster and add it again'
         )
-      case 'lacking':
+      case 'missingEntries':
         return (
           `member ${other} holds committed entries, up to index ${index}, that this leader lacks: a disk lost them. The cluster goes on ` +
           'without them. Copy what is missing from the keys of that member, then remove it from the cluster and add it again'

@@ -44,7 +44,7 @@ export class ReplicaStats {
   readonly followers = new Map<MemberId, FollowerCounts>()
 
   /** Counts outgoing messages. */
-  sent(messages: readonly Message[], nowMs: number): void {
+  countSent(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind !== 'append') continue
       this.appendsSent++
@@ -57,7 +57,7 @@ export class ReplicaStats {
   }
 
   /** Counts incoming messages. */
-  received(messages: readonly Message[], nowMs: number): void {
+  countReceived(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind === 'append') this.appendsReceived++
       if (message.kind !== 'appendReply') continue
@@ -74,8 +74,8 @@ export class ReplicaStats {
     }
   }
 
-  /** A message to `id` was dropped. */
-  failed(id: MemberId): void {
+  /** Counts a message to `id` that was dropped. */
+  countDropped(id: MemberId): void {
     const counts = this.#countsOf(id)
     counts.fail++
     counts.sampleIndex = 0
@@ -86,7 +86,7 @@ export class ReplicaStats {
     for (const id of this.followers.keys()) if (!isKept(id)) this.followers.delete(id)
   }
 
-  /** A new leader counts from zero. */
+  /** Clears the follower counts, because a new leader counts from zero. */
   reset(): void {
     this.followers.clear()
   }

@@ -21,9 +21,9 @@ export interface ApplierParts {
   readonly waiters: RequestWaiters
   readonly expirer: Expirer
   readonly retention: LogRetention
-  readonly steps: IndexSteps
+  readonly indexSteps: IndexSteps
   readonly members: Pick<ReplicaMembers, 'apply'>
-  readonly changes: Pick<MemberChangeQueue, 'applied' | 'onSnapshotInstalled'>
+  readonly changes: Pick<MemberChangeQueue, 'onApplied' | 'onSnapshotInstalled'>
   /** Term of the last entry applied before this process began. */
   readonly appliedTerm: Term
 }
@@ -43,12 +43,12 @@ export class Applier {
     this.apply(committed, store)
     for (const read of reads) waiters.readReady(read.context, read.index)
     for (const context of readsDropped) waiters.readDropped(context)
-    if (reads.length > 0) waiters.applied(store.appliedIndex)
+    if (reads.length > 0) waiters.completeReadsUpTo(store.appliedIndex)
   }
 
   /** Applies in order. Outcomes of this member's own requests wait in `waiters` for the next flush. */
   apply(entries: readonly Entry[], store: StateMachine): void {
-    const { waiters, retention, steps } = this.#parts
+    const { waiters, retention, indexSteps } = this.#parts
     for (const entry of entries) {
       if (entry.term > this.#appliedTerm) {
         this.#appliedTerm = entry.term
@@ -56,11 +56,11 @@ export class Applier {
       }
       const { storeIndex } = store
       this.#applyOne(entry, store)
-      steps.record(entry.index, storeIndex, store.storeIndex)
-      retention.applied(entry)
+      indexSteps.record(entry.index, storeIndex, store.storeIndex)
+      retention.recordApplied(entry)
     }
     const last = entries.at(-1)
-    if (last !== undefined) waiters.applied(last.index)
+    if (last !== undefined) waiters.completeReadsUpTo(last.index)
   }
 
   /** Called when a snapshot has replaced all entries up to and including its index. */
@@ -69,7 +69,7 @@ export class Applier {
     this.#appliedTerm = Math.max(this.#appliedTerm, snapshot.term)
     waiters.onSnapshotInstalled(snapshot.term)
     changes.onSnapshotInstalled()
-    waiters.applied(snapshot.index)
+    waiters.completeReadsUpTo(snapshot.index)
   }
 
   #applyOne(entry: Entry, store: StateMachine): void {
@@ -83,15 +83,15 @@ export class Applier {
     const isOwn = entry.origin === this.#parts.id
     if (entry.kind === EntryKind.membership) {
       const rejection = this.#parts.members.apply(entry)
-      if (isOwn) this.#parts.changes.applied(entry.seq, rejection)
+      if (isOwn) this.#parts.changes.onApplied(entry.seq, rejection)
       return
     }
     const outcome = store.apply(entry, decodeCommand(entry.data))
     if (!isOwn) return
-    this.#parts.expirer.applied(entry.seq)
+    this.#parts.expirer.onApplied(entry.seq)
     const waiter = this.#parts.waiters.find(entry.seq)
     if (waiter === undefined) return
     assert(outcome !== undefined, 'a command has an outcome')
-    this.#parts.waiters.settle(waiter, outcome)
+    this.#parts.waiters.completeWrite(waiter, outcome)
   }
 }

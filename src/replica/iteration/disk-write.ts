@@ -1,6 +1,7 @@
 /**
- * Builds the disk write of one iteration: the core's batch, log metadata, log trimming and a checkpoint if one is due. The log is never
- * trimmed beyond the last checkpoint.
+ * Builds the disk write of one iteration of the replica loop: the Raft core's batch, log metadata, log trimming and a checkpoint if one is
+ * due. The log is never trimmed beyond the last checkpoint. In the metadata, `roster` is the stored name of the binding table
+ * (`membership/binding-table.ts`).
  */
 import type { Raft } from '../../raft/raft.ts'
 import type { Ready } from '../../raft/ready.ts'
@@ -15,7 +16,7 @@ import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface DiskWrite extends LogWrite {
   readonly entries: readonly Entry[]
-  /** Whether the write must be synced before `written()`. */
+  /** Whether the write must be synced before `markWritten()`. */
   readonly sync: boolean
   /** To be saved once this write is on disk, and after the checkpoint before it. */
   readonly checkpoint: PendingCheckpoint | undefined
@@ -26,7 +27,7 @@ export interface DiskWriteBuilderParts {
   readonly store: StateMachine
   readonly members: ReplicaMembers
   readonly retention: LogRetention
-  readonly steps: IndexSteps
+  readonly indexSteps: IndexSteps
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
   readonly isDiskShort: (() => boolean) | undefined
@@ -47,7 +48,7 @@ export class DiskWriteBuilder {
   /**
    * Call this after the batch is applied.
    *
-   * @param generation The generation of the snapshot in the batch, if there is one.
+   * @param generation The number under which the batch's snapshot is saved on disk, if it has one.
    * @returns undefined if there is no batch, and nothing else to do.
    */
   build(ready: Ready | undefined, generation?: number): DiskWrite | undefined {
@@ -60,25 +61,25 @@ export class DiskWriteBuilder {
       checkpoints.onSnapshotInstalled(ready.snapshot.index)
     }
     if (ready?.hardState !== undefined) metadata.hardState = ready.hardState
-    checkpoints.count(ready?.committed ?? NO_ENTRIES)
+    checkpoints.countApplied(ready?.committed ?? NO_ENTRIES)
     store.sweep()
     flusher.begin()
-    const roster = members.bindings.takeUnsaved()
-    if (roster !== undefined) metadata.roster = roster
+    const bindings = members.bindings.takeUnsaved()
+    if (bindings !== undefined) metadata.roster = bindings
     this.#trim(metadata)
-    const checkpoint = checkpoints.take(store, members.membership)
+    const checkpoint = checkpoints.captureIfDue(store, members.membership)
     const isNeeded = flusher.isInProgress || checkpoint !== undefined || 'logStart' in metadata || 'roster' in metadata
-    if (ready === undefined && !isNeeded && !store.sweeping) return undefined
+    if (ready === undefined && !isNeeded && !store.isSweeping) return undefined
     const entries = ready?.entries ?? NO_ENTRIES
     const sync = isNeeded || ready?.mustSync === true
-    const steps = sync ? this.#parts.steps.take() : undefined
+    const steps = sync ? this.#parts.indexSteps.take() : undefined
     if (steps !== undefined) metadata.steps = steps
-    return { metadata, entries, startsAnew: 'generation' in metadata, sync, checkpoint }
+    return { metadata, entries, discardsEarlierEntries: 'generation' in metadata, sync, checkpoint }
   }
 
   #trim(metadata: LogMetadataChanges): void {
-    const { raft, retention, checkpoints, isDiskShort } = this.#parts
-    const dueIndex = retention.trimTo(raft.retainAfterIndex, checkpoints.savedIndex, isDiskShort?.())
+    const { raft, retention, checkpoints, isDiskShort: isDiskSpaceLow } = this.#parts
+    const dueIndex = retention.takeTrimIndex(raft.retainAfterIndex, checkpoints.savedIndex, isDiskSpaceLow?.())
     // After a full checkpoint that repaired damage, the log is trimmed as far as possible, since it may be damaged too.
     const index = Math.max(dueIndex ?? 0, checkpoints.fullIndex)
     if (index <= this.#startIndex) return

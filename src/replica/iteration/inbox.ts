@@ -1,5 +1,6 @@
 /**
- * Queues the input that arrived since the last iteration: peer messages, ticks and a staged snapshot.
+ * Queues the input that arrived since the last iteration of the replica loop: peer messages, ticks and a staged snapshot (one that was
+ * received and saved beside the live state).
  */
 import assert from 'node:assert'
 import type { InstallSnapshot, Message } from '../../raft/message.ts'
@@ -43,7 +44,7 @@ export class ReplicaInbox {
   }
 
   /** Removes and returns the messages that match `isWanted`, in order. The others stay queued. */
-  takeSome(isWanted: (message: Message) => boolean): readonly Message[] {
+  takeMatching(isWanted: (message: Message) => boolean): readonly Message[] {
     const messages = this.take()
     if (messages.every(isWanted)) return messages
     this.#messages = messages.filter((message) => !isWanted(message))
@@ -60,7 +61,7 @@ export class ReplicaInbox {
     return this.#ticks
   }
 
-  tick(ticks: number): void {
+  addTicks(ticks: number): void {
     this.#ticks += ticks
   }
 

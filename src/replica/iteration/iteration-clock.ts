@@ -1,5 +1,6 @@
 /**
- * Timekeeping for the replica loop: when the iteration began, how many ticks have passed, and how far the replicated clock advances.
+ * Timekeeping for the replica loop: when the iteration began, how many ticks have passed, and how far the replicated clock (by which keys
+ * expire) advances.
  *
  * It also detects a leader that was stalled for an election timeout, or whose disk is far slower than those of the other voters.
  */
@@ -12,12 +13,12 @@ export interface IterationClockParts {
   readonly clock: Clock
   readonly log: Log
   readonly raft: Pick<Raft, 'term' | 'stepDown' | 'campaign' | 'advanceClock' | 'lastIndex' | 'commitIndex'>
-  readonly leader: Pick<LeaderView, 'role' | 'change'>
+  readonly leader: Pick<LeaderView, 'roleView' | 'update'>
   readonly electionTimeoutMs: number
   /** The election timeout in ticks. */
   readonly electionTicks: number
   /** A write that takes longer counts as hung, since every request has timed out by then. */
-  readonly diskMsMax: number
+  readonly diskTimeoutMs: number
 }
 
 /** A write is slow after this fraction of an election timeout. */
@@ -62,29 +63,29 @@ export class IterationClock {
   }
 
   /** Begins an iteration. A stalled leader that is the only voter campaigns again immediately. */
-  begin(isAlone: boolean): void {
+  begin(isOnlyVoter: boolean): void {
     const { clock, raft } = this.#parts
     const nowMs = clock.monotonicMs()
-    if (this.stepDownIfStalled(nowMs, false) && isAlone) raft.campaign()
+    if (this.stepDownIfStalled(nowMs, false) && isOnlyVoter) raft.campaign()
     this.#beganMs = nowMs
     this.#writtenIndex = raft.lastIndex
     this.#quorumCommitMs = Number.POSITIVE_INFINITY
     this.#advanceClock(nowMs)
-    // Skipped time is applied only here, because an iteration makes it visible to readers. The test that skips time polls until then.
+    // Time that a test fast-forwards is applied only here, because an iteration makes it visible to readers. The test polls until then.
     raft.advanceClock(clock.skippedMs?.() ?? 0)
   }
 
   /** Advances the clock for work during the open iteration. Returns the time, or undefined if the disk hangs or this member was stalled. */
   advanceDuringWrite(): number | undefined {
     const atMs = this.#parts.clock.monotonicMs()
-    const { electionTimeoutMs, diskMsMax } = this.#parts
-    if (atMs - this.#clockAdvancedMs > electionTimeoutMs || atMs - this.#beganMs > diskMsMax) return undefined
+    const { electionTimeoutMs, diskTimeoutMs } = this.#parts
+    if (atMs - this.#clockAdvancedMs > electionTimeoutMs || atMs - this.#beganMs > diskTimeoutMs) return undefined
     this.#advanceClock(atMs)
     return atMs
   }
 
   /** Whether the open iteration has taken so long that heartbeats cannot wait for its end. */
-  get isSlow(): boolean {
+  get isWriteSlow(): boolean {
     return this.#tickedMs - this.#beganMs > this.#parts.electionTimeoutMs * SLOW_WRITE_FRACTION
   }
 
@@ -97,13 +98,13 @@ export class IterationClock {
   }
 
   /** Called after a candidate's disk write. If that write makes it the leader, the wait must not count as a stall. */
-  resume(): void {
+  resetStallTimer(): void {
     this.#advanceClock(this.#parts.clock.monotonicMs())
   }
 
   #advanceClock(nowMs: number): void {
     const { raft, clock, electionTimeoutMs } = this.#parts
-    raft.advanceClock((nowMs - this.#clockAdvancedMs) * (clock.pace?.() ?? 1), electionTimeoutMs)
+    raft.advanceClock((nowMs - this.#clockAdvancedMs) * (clock.ttlRate?.() ?? 1), electionTimeoutMs)
     this.#clockAdvancedMs = nowMs
   }
 
@@ -120,10 +121,10 @@ export class IterationClock {
     if (stalledMs <= electionTimeoutMs) return false
     // Regardless of the role that clients see, because the member may have been elected during the write.
     raft.stepDown()
-    if (leader.role.role === 'leader') {
+    if (leader.roleView.role === 'leader') {
       const reason = isWriting ? 'the disk of this leader has not answered' : 'this leader was away'
       log.warn({ awayMs: Math.round(stalledMs) }, `${reason} for longer than an election timeout: it steps down`)
-      leader.change({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
+      leader.update({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
     }
     return true
   }

@@ -17,7 +17,7 @@ export class Outbox {
 
   send(messages: readonly Message[], nowMs: number): void {
     if (messages.length === 0) return
-    this.#stats.sent(messages, nowMs)
+    this.#stats.countSent(messages, nowMs)
     let offers = 0
     for (const message of messages) {
       if (message.kind !== 'installSnapshot') continue

@@ -23,7 +23,7 @@ import type { Outbox } from './outbox.ts'
 export interface OverlapParts {
   readonly raft: Raft
   readonly store: StateMachine
-  readonly time: IterationClock
+  readonly iterationClock: IterationClock
   readonly leader: LeaderView
   readonly log: Log
   readonly inbox: ReplicaInbox
@@ -35,18 +35,19 @@ export interface OverlapParts {
 }
 
 /** Whether the member may work while the open iteration is being written. */
-export function mayOverlap({ raft, leader, time }: OverlapParts): boolean {
-  return (leader.role.role === 'leader' || time.isSlow) && raft.hasEarlyReady
+export function mayWorkDuringWrite({ raft, leader, iterationClock }: OverlapParts): boolean {
+  return (leader.roleView.role === 'leader' || iterationClock.isWriteSlow) && raft.hasEarlyReady
 }
 
 /** Call this while an iteration is open. Returns whether the member did any work. */
-export function overlap(parts: OverlapParts): boolean {
-  const { raft, store, time, leader, inbox, outbox, proposer, applier, flusher, checkpoints } = parts
+export function workDuringWrite(parts: OverlapParts): boolean {
+  const { raft, store, iterationClock, leader, inbox, outbox, proposer, applier, flusher, checkpoints } = parts
   // A requested flush may hold a membership change, which must be on disk before majorities are counted by it.
-  if (!mayOverlap(parts) || flusher.isInProgress || inbox.hasTermAfter(raft.term)) return false
-  const nowMs = time.isSlow && checkpoints.isOverdue(store) ? undefined : time.advanceDuringWrite()
+  if (!mayWorkDuringWrite(parts) || flusher.isInProgress || inbox.hasTermAfter(raft.term)) return false
+  const nowMs =
+    iterationClock.isWriteSlow && checkpoints.isOverdue(store) ? undefined : iterationClock.advanceDuringWrite()
   if (nowMs === undefined) return false
-  const isLeader = leader.role.role === 'leader'
+  const isLeader = leader.roleView.role === 'leader'
   processInbox(parts, isLeader)
   leader.recordClock(raft.clockMs, nowMs)
   proposer.proposeSmall(isLeader)
@@ -55,18 +56,18 @@ export function overlap(parts: OverlapParts): boolean {
   if (early === undefined) return true
   outbox.send(early.messages, nowMs)
   applier.processBatch(early, store)
-  checkpoints.count(early.committed)
-  if (isLeader && time.isSlowerThanQuorum(nowMs)) yieldLeadership(parts, nowMs)
+  checkpoints.countApplied(early.committed)
+  if (isLeader && iterationClock.isSlowerThanQuorum(nowMs)) yieldLeadership(parts, nowMs)
   return true
 }
 
-function processInbox({ raft, time, inbox, proposer }: OverlapParts, isLeader: boolean): void {
+function processInbox({ raft, iterationClock, inbox, proposer }: OverlapParts, isLeader: boolean): void {
   // One tick is left for the next iteration, which also runs the replica's per-tick tasks.
-  const ticks = time.isSlow ? inbox.takeTicks(1) : 0
-  if (ticks > 0) raft.wait(isLeader ? ticks - 1 : ticks)
+  const ticks = iterationClock.isWriteSlow ? inbox.takeTicks(1) : 0
+  if (ticks > 0) raft.advanceTimers(isLeader ? ticks - 1 : ticks)
   const needsNoDisk = ({ term, kind }: Message): boolean =>
     term === raft.term && (isLeader || kind === 'heartbeat' || kind === 'readIndexReply')
-  for (const message of inbox.takeSome(needsNoDisk)) proposer.step(message, isLeader)
+  for (const message of inbox.takeMatching(needsNoDisk)) proposer.step(message, isLeader)
   if (ticks > 0 && isLeader) raft.tick()
 }
 
@@ -76,5 +77,5 @@ function yieldLeadership({ raft, outbox, leader, log }: OverlapParts, nowMs: num
     'the disk of this leader has not answered for longer than an election timeout: a faster member takes over',
   )
   outbox.send(raft.transferAndStepDown(), nowMs)
-  leader.change({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
+  leader.update({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
 }

@@ -9,12 +9,15 @@ import type { Term } from '../../raft/types.ts'
 import type { ExpireCommand } from '../../store/commands/command.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
-/** Only entries persist the replicated clock. A restart of all members extends TTLs by the time since the last entry, which this bounds. */
-const UNSAVED_MS_MAX = 5_000
+/**
+ * Only entries persist the replicated clock, by which keys expire. A restart of all members extends TTLs by the time since the last entry,
+ * which this interval bounds.
+ */
+const CLOCK_SAVE_INTERVAL_MS = 5_000
 
 /** When to propose an expiry: at the next deadline, or earlier in an idle cluster to persist the clock. Undefined if no key has a TTL. */
 export function nextExpiryMs(store: Pick<StateMachine, 'nextDeadlineMs' | 'clockMs'>): number | undefined {
-  const untilMs = store.clockMs + UNSAVED_MS_MAX
+  const untilMs = store.clockMs + CLOCK_SAVE_INTERVAL_MS
   const deadlineMs = store.nextDeadlineMs(untilMs)
   return deadlineMs === undefined ? undefined : Math.min(deadlineMs, untilMs)
 }
@@ -31,20 +34,20 @@ export class Expirer {
    * @param clockMs The leader's current replicated clock.
    * @returns The command to propose, or undefined.
    */
-  due(nextDeadlineMs: number | undefined, clockMs: number, term: Term): ExpireCommand | undefined {
+  dueCommand(nextDeadlineMs: number | undefined, clockMs: number, term: Term): ExpireCommand | undefined {
     if (nextDeadlineMs === undefined || nextDeadlineMs > Math.floor(clockMs)) return undefined
     if (this.#seq !== 0 && this.#term === term) return undefined
     return { kind: 'expire', term }
   }
 
   /** The command was proposed as number `seq`. */
-  proposed(seq: number, term: Term): void {
+  markProposed(seq: number, term: Term): void {
     this.#seq = seq
     this.#term = term
   }
 
   /** An entry of this member with number `seq` was applied. */
-  applied(seq: number): void {
+  onApplied(seq: number): void {
     if (seq === this.#seq) this.#seq = 0
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The view of leadership that clients see: the current leader, when it changed, and the replicated clock interpolated between updates. It
- * only mirrors the Raft core.
+ * The view of leadership that clients see: the current leader, when it changed, and the replicated clock (by which keys expire)
+ * interpolated between updates. It only mirrors the Raft core.
  */
 import type { Log } from '../../platform/logger.ts'
 import type { RoleView } from '../../raft/ready.ts'
@@ -21,7 +21,7 @@ export interface LeaderViewParts {
 
 export class LeaderView {
   readonly #parts: LeaderViewParts
-  #role: RoleView
+  #roleView: RoleView
   #sinceWallMs = 0
   /** The monotonic time of the last leader change. */
   #changedMs: number
@@ -31,14 +31,14 @@ export class LeaderView {
 
   constructor(parts: LeaderViewParts) {
     this.#parts = parts
-    this.#role = { role: 'follower', term: parts.term, leader: undefined }
+    this.#roleView = { role: 'follower', term: parts.term, leader: undefined }
     this.#changedMs = parts.clock.monotonicMs()
     this.#lastContactMs = this.#changedMs
     this.#clockSeenAtMs = this.#changedMs
   }
 
-  get role(): RoleView {
-    return this.#role
+  get roleView(): RoleView {
+    return this.#roleView
   }
 
   /** Wall time at which the leader became known, or was lost; 0 when there never was one. */
@@ -56,11 +56,11 @@ export class LeaderView {
     return this.#lastContactMs < startedMs ? 'MUSTER_TIMEOUT_CONNECTION_LOST' : 'MUSTER_TIMEOUT'
   }
 
-  /** The core's view changed. Returns whether this member has just become the leader. */
-  change(view: RoleView, nowMs: number): boolean {
-    const before = this.#role
+  /** Records a new role, term or leader. Returns whether this member has just become the leader. */
+  update(view: RoleView, nowMs: number): boolean {
+    const before = this.#roleView
     const { id, clock, log, stats } = this.#parts
-    this.#role = view
+    this.#roleView = view
     if (before.leader !== view.leader) {
       this.#changedMs = nowMs
       this.#sinceWallMs = clock.wallMs()
@@ -81,7 +81,7 @@ export class LeaderView {
 
   /** This member's estimate of the replicated clock. It does not advance while there is no leader. */
   clockNowMs(): number {
-    if (this.#role.leader === undefined) return this.#clockSeenMs
+    if (this.#roleView.leader === undefined) return this.#clockSeenMs
     const sinceMs = this.#parts.clock.monotonicMs() - this.#clockSeenAtMs
     return this.#clockSeenMs + Math.min(Math.max(sinceMs, 0), this.#parts.clockAheadMsMax)
   }

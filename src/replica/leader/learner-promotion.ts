@@ -13,7 +13,7 @@ import type { StoredMemberList } from '../../store/tree/members.ts'
 import type { MemberChange } from '../membership/member-entry.ts'
 
 export interface PromotionSettings {
-  /** Length of a round: the election timeout, milliseconds. */
+  /** The length of one catch-up round: the election timeout, in milliseconds. */
   readonly roundMs: number
   /** How long a removed member still receives the log, so that its clients get the results of their requests. */
   readonly removalGraceMs: number
@@ -21,10 +21,10 @@ export interface PromotionSettings {
 
 export class LearnerPromotion {
   readonly #settings: PromotionSettings
-  #roundIndex: Index = 0
-  #roundMs = Number.NEGATIVE_INFINITY
+  #roundCommitIndex: Index = 0
+  #roundStartMs = Number.NEGATIVE_INFINITY
   /** When this leader first saw each removed member. */
-  readonly #leaving = new Map<MemberId, number>()
+  readonly #removedSinceMs = new Map<MemberId, number>()
 
   constructor(settings: PromotionSettings) {
     this.#settings = settings
@@ -39,8 +39,8 @@ export class LearnerPromotion {
   ): void {
     const status = raft.status()
     if (status.role !== 'leader') {
-      this.#leaving.clear()
-      this.#roundMs = Number.NEGATIVE_INFINITY
+      this.#removedSinceMs.clear()
+      this.#roundStartMs = Number.NEGATIVE_INFINITY
       return
     }
     const change = this.#dueChange(status, members, nowMs)
@@ -49,15 +49,16 @@ export class LearnerPromotion {
 
   #dueChange(status: RaftStatus, members: StoredMemberList, nowMs: number): MemberChange | undefined {
     const { roundMs, removalGraceMs } = this.#settings
-    if (nowMs - this.#roundMs > roundMs) {
-      this.#roundIndex = status.commitIndex
-      this.#roundMs = nowMs
+    if (nowMs - this.#roundStartMs > roundMs) {
+      this.#roundCommitIndex = status.commitIndex
+      this.#roundStartMs = nowMs
     }
-    for (const id of this.#leaving.keys()) if (!status.membership.learners.includes(id)) this.#leaving.delete(id)
+    for (const id of this.#removedSinceMs.keys())
+      if (!status.membership.learners.includes(id)) this.#removedSinceMs.delete(id)
     for (const id of status.membership.learners) {
       if (members.isRemoved(id)) {
-        const sinceMs = this.#leaving.get(id) ?? nowMs
-        this.#leaving.set(id, sinceMs)
+        const sinceMs = this.#removedSinceMs.get(id) ?? nowMs
+        this.#removedSinceMs.set(id, sinceMs)
         if (nowMs - sinceMs >= removalGraceMs) return { kind: 'forget', id }
       } else {
         const learner = status.progress.find((follower) => follower.id === id)
@@ -66,8 +67,8 @@ export class LearnerPromotion {
           hasClientUrls &&
           learner?.repliedToHeartbeat === true &&
           learner.state === 'replicate' &&
-          learner.matchIndex >= this.#roundIndex
-        if (isCaughtUp && nowMs > this.#roundMs) return { kind: 'promote', id }
+          learner.matchIndex >= this.#roundCommitIndex
+        if (isCaughtUp && nowMs > this.#roundStartMs) return { kind: 'promote', id }
       }
     }
     return undefined

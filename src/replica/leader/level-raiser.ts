@@ -23,7 +23,11 @@ export class LevelRaiser {
   }
 
   /** The command to propose, or undefined. */
-  due(store: Pick<StateMachine, 'level' | 'auth'>, membership: Membership, term: Term): RaiseLevelCommand | undefined {
+  dueCommand(
+    store: Pick<StateMachine, 'level' | 'auth'>,
+    membership: Membership,
+    term: Term,
+  ): RaiseLevelCommand | undefined {
     const hasUsersOrRoles = store.auth.index > 0
     // This runs in every iteration, so the common case returns before it allocates.
     if (store.level >= targetLevel(LEVEL_MAX, hasUsersOrRoles) || this.#proposedTerm === term) return undefined
@@ -32,7 +36,7 @@ export class LevelRaiser {
     return to > Math.max(store.level, LEVEL_BASE) ? { kind: 'raiseLevel', to } : undefined
   }
 
-  proposed(term: Term): void {
+  markProposed(term: Term): void {
     this.#proposedTerm = term
   }
 }

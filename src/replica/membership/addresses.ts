@@ -12,21 +12,21 @@ export class PeerAddresses {
   readonly #reached = new Map<MemberId, string>()
 
   /** Returns the URLs to try. Listed URLs come first until an extra URL has worked, because outdated flags can name dead addresses. */
-  of(id: MemberId, listed: readonly string[]): readonly string[] {
+  urlsToTry(id: MemberId, listed: readonly string[]): readonly string[] {
     const extra = this.#extraUrls.get(id) ?? []
     const reached = extra.filter((url) => url === this.#reached.get(id))
     return [...new Set([...reached, ...listed, ...extra])]
   }
 
   /** Replaces the extra URLs of `id`. Returns whether they changed. */
-  suggest(id: MemberId, urls: readonly string[]): boolean {
+  setExtraUrls(id: MemberId, urls: readonly string[]): boolean {
     if (urls.join() === (this.#extraUrls.get(id) ?? []).join()) return false
     this.#extraUrls.set(id, urls)
     return true
   }
 
   /** Records that `id` was reached at `url`. Returns whether the order may have changed. */
-  reached(id: MemberId, url: string): boolean {
+  markReached(id: MemberId, url: string): boolean {
     if (!this.#extraUrls.has(id)) return false
     this.#reached.set(id, url)
     return true

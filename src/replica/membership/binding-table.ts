@@ -1,5 +1,6 @@
 /**
- * The binding table: the cluster incarnation that a member's data belong to, and the data directory that is bound to each member id.
+ * The binding table: the cluster incarnation (one bootstrap of the cluster) that a member's data belong to, and the data directory that is
+ * bound to each member id.
  *
  * Cluster and member ids are computed from flags, so a wiped data directory comes back with the ids of the one that voted. The random ids
  * in this table distinguish the two, and decide whose messages are accepted. `admission/` creates bindings, and `disk-write.ts` saves them.
@@ -13,11 +14,11 @@ export interface BindingTableData {
   /** Random ids of data directories, by member id. An entry never changes. */
   readonly disks: Readonly<Record<string, string>>
   /**
-   * Set only in stored tables: members without a binding table have taken part. Their data name no incarnation, and learn it in a
-   * handshake.
+   * Whether members of an older release, without a binding table, have taken part. Their data name no incarnation, and they learn it in a
+   * handshake. Only tables that were read from disk have it set.
    */
   readonly hadOlder: boolean
-  /** The cluster was made of one member's data, by `--force-new-cluster` or a salvage. */
+  /** The cluster was rebuilt from one member's data, by `--force-new-cluster` or by salvaging a damaged data directory. */
   readonly isForced?: true
   /** Members whose disks lost acknowledged entries. Their messages are ignored. */
   readonly rolledBack?: readonly string[]
@@ -33,8 +34,8 @@ export const BINDINGS_MAX = 128
 export type BindingMismatch = 'founding' | 'theirDisk' | 'ourDisk'
 
 /** Creates a table that binds only this member's own data directory. */
-export function singleMemberBindings(founding: string, self: MemberId, disk: string): BindingTableData {
-  return { founding, disks: { [self]: disk }, hadOlder: false }
+export function singleMemberBindings(incarnation: string, self: MemberId, directoryId: string): BindingTableData {
+  return { founding: incarnation, disks: { [self]: directoryId }, hadOlder: false }
 }
 
 /** Whether two members hold data of the same cluster incarnation. */
@@ -88,10 +89,11 @@ export class BindingTable {
   /** Merges the table of a peer that passed `findMismatch`. So the bindings of a snapshot's members always arrive before the snapshot. */
   merge(theirs: BindingTableData): void {
     const ours = this.#data
-    const founding = ours.founding === NO_INCARNATION ? theirs.founding : ours.founding
-    const hadOlder = founding !== NO_INCARNATION && (ours.hadOlder || theirs.hadOlder)
-    if (founding !== ours.founding || hadOlder !== ours.hadOlder) this.#data = { ...ours, founding, hadOlder }
-    for (const [id, disk] of Object.entries(theirs.disks)) this.bind(id, disk)
+    const incarnation = ours.founding === NO_INCARNATION ? theirs.founding : ours.founding
+    const hadOlder = incarnation !== NO_INCARNATION && (ours.hadOlder || theirs.hadOlder)
+    if (incarnation !== ours.founding || hadOlder !== ours.hadOlder)
+      this.#data = { ...ours, founding: incarnation, hadOlder }
+    for (const [id, directoryId] of Object.entries(theirs.disks)) this.bind(id, directoryId)
     for (const id of theirs.rolledBack ?? []) this.markRolledBack(id)
   }
 
@@ -107,10 +109,11 @@ export class BindingTable {
   }
 
   /** Binds a member id to a data directory, unless it is already bound. The first binding is permanent. */
-  bind(id: string, disk: string): void {
+  bind(id: string, directoryId: string): void {
     const { disks } = this.#data
     if (id in disks || this.#isRemoved(id)) return
     const kept = Object.entries(disks).filter(([other]) => other === this.#self || !this.#isRemoved(other))
-    if (kept.length < BINDINGS_MAX) this.#data = { ...this.#data, disks: Object.fromEntries([...kept, [id, disk]]) }
+    if (kept.length < BINDINGS_MAX)
+      this.#data = { ...this.#data, disks: Object.fromEntries([...kept, [id, directoryId]]) }
   }
 }

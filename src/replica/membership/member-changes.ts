@@ -72,12 +72,12 @@ export class MemberChangeQueue {
   }
 
   /** An entry of this member with number `seq` was applied. */
-  applied(seq: number, refusal: MemberChangeRejection | undefined): void {
+  onApplied(seq: number, rejection: MemberChangeRejection | undefined): void {
     const at = this.#waiting.findIndex(({ seqs }) => seqs.includes(seq))
     const waiting = this.#waiting[at]
     if (waiting === undefined) return
-    if (refusal !== 'overtaken') {
-      this.#complete(at, refusal === undefined ? APPLIED : { ok: false, refusal })
+    if (rejection !== 'overtaken') {
+      this.#complete(at, rejection === undefined ? APPLIED : { ok: false, refusal: rejection })
       return
     }
     waiting.change = undefined
@@ -92,7 +92,7 @@ export class MemberChangeQueue {
   }
 
   /** Called every tick. Fails changes that have timed out. They may still be applied. */
-  expire(nowMs: number): void {
+  failTimedOut(nowMs: number): void {
     this.#waitsForTick = false
     while ((this.#waiting[0]?.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs)
       this.#complete(0, requestFailure('MUSTER_TIMEOUT'))

@@ -100,16 +100,16 @@ export function validateMemberChange(
     case 'add':
       if (members.isRemoved(id)) return 'idRemoved'
       if (members.get(id) !== undefined) return 'idExists'
-      if (members.ownerOf(change.peerUrls) !== undefined) return 'peerUrlExists'
+      if (members.findByPeerUrls(change.peerUrls) !== undefined) return 'peerUrlExists'
       return membership.learners.length >= LEARNERS_MAX ? 'tooManyLearners' : undefined
     case 'update': {
       if (members.isRemoved(id)) return 'idRemoved'
-      const present = members.get(id)?.peerURLs
-      if (present === undefined) return 'idNotFound'
+      const currentUrls = members.get(id)?.peerURLs
+      if (currentUrls === undefined) return 'idNotFound'
       const { peerUrls, seenIndex } = change
       const hasChanged = seenIndex !== undefined && seenIndex !== members.modifiedIndexOf(id)
-      if (hasChanged && present.join() !== peerUrls.join()) return 'overtaken'
-      return members.ownerOf(peerUrls, id) === undefined ? undefined : 'peerUrlExists'
+      if (hasChanged && currentUrls.join() !== peerUrls.join()) return 'overtaken'
+      return members.findByPeerUrls(peerUrls, id) === undefined ? undefined : 'peerUrlExists'
     }
     case 'remove':
       if (members.isRemoved(id)) return 'idRemoved'
@@ -124,7 +124,7 @@ export function validateMemberChange(
 }
 
 /** The Raft membership change that an accepted change implies, if any. */
-export function coreChangeOf({ kind, id }: MemberChange): MembershipChange | undefined {
+export function raftChangeOf({ kind, id }: MemberChange): MembershipChange | undefined {
   switch (kind) {
     case 'add':
       return { kind: 'addLearner', id }

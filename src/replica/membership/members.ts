@@ -1,8 +1,8 @@
 /**
  * The cluster's members, as this member has applied them.
  *
- * A membership entry updates the Raft core, the member list, the binding table and the transport, in that order. `member-entry.ts` defines
- * the changes.
+ * A membership entry updates the Raft core, the member list, the binding table (which binds each member id to one data directory) and the
+ * transport, in that order. `member-entry.ts` defines the changes.
  */
 
 import assert from 'node:assert'
@@ -18,10 +18,10 @@ import { successorId } from '../start/bootstrap.ts'
 import { PeerAddresses } from './addresses.ts'
 import { BindingTable, type BindingTableData } from './binding-table.ts'
 import {
-  coreChangeOf,
   decodeMemberChange,
   type MemberChange,
   type MemberChangeRejection,
+  raftChangeOf,
   storeCommandOf,
   validateMemberChange,
 } from './member-entry.ts'
@@ -29,16 +29,16 @@ import {
 export interface MembersParts {
   readonly id: MemberId
   readonly restored: Pick<StoredRaftState, 'membership'>
-  readonly roster: BindingTableData
+  readonly bindings: BindingTableData
   readonly raft: Pick<Raft, 'applyMembership' | 'markDemoted'>
   readonly store: StateMachine
   readonly transport: Pick<Transport, 'setRemotes'>
   readonly stats: Pick<ReplicaStats, 'keepOnly'>
   readonly log: Log
   /** Called once, during an iteration, when this member is removed. */
-  readonly removed?: () => void
+  readonly onRemoved?: () => void
   /** Called once, during an iteration, for each member that lost acknowledged entries. That may be this member. */
-  readonly rolledBack?: (id: MemberId) => void
+  readonly onRolledBack?: (id: MemberId) => void
 }
 
 export class ReplicaMembers {
@@ -52,11 +52,11 @@ export class ReplicaMembers {
   #syncedMembership: Membership
   #isRemoved = false
   /** Voters whose data loss has already been reported. */
-  readonly #lost = new Set<MemberId>()
+  readonly #reportedRolledBack = new Set<MemberId>()
 
   constructor(parts: MembersParts) {
     this.#parts = parts
-    this.bindings = new BindingTable(parts.id, parts.roster, (id) => parts.store.members.isRemoved(id))
+    this.bindings = new BindingTable(parts.id, parts.bindings, (id) => parts.store.members.isRemoved(id))
     this.#membership = parts.restored.membership
     this.#syncedMembership = this.#membership
     this.#syncedVersion = parts.store.members.version
@@ -67,7 +67,7 @@ export class ReplicaMembers {
   }
 
   /** Whether this member is the only voter, and so never needs to wait for an election timeout. */
-  get isAlone(): boolean {
+  get isOnlyVoter(): boolean {
     const { voters } = this.#membership
     return voters.length === 1 && voters[0] === this.#parts.id
   }
@@ -84,21 +84,21 @@ export class ReplicaMembers {
     const { voters, learners } = this.#membership
     for (const id of [...voters, ...learners]) {
       const urls = store.members.get(id)?.peerURLs ?? store.members.removedUrls(id)
-      if (id !== self) remotes.set(id, this.#addresses.of(id, urls))
+      if (id !== self) remotes.set(id, this.#addresses.urlsToTry(id, urls))
     }
     return remotes
   }
 
   /** Sets extra URLs at which `id` may be reachable, besides those in the member list. An empty list clears them. */
-  suggestUrls(id: MemberId, urls: readonly string[]): void {
+  setExtraUrls(id: MemberId, urls: readonly string[]): void {
     const { store, transport } = this.#parts
     const extra = urls.filter((url) => store.members.get(id)?.peerURLs.includes(url) !== true)
-    if (this.receivesLog(id) && this.#addresses.suggest(id, extra)) transport.setRemotes(this.remotes())
+    if (this.receivesLog(id) && this.#addresses.setExtraUrls(id, extra)) transport.setRemotes(this.remotes())
   }
 
   /** Records that `id` was reached at `url`, which is tried first from now on. */
-  reachedAt(id: MemberId, url: string): void {
-    if (this.#addresses.reached(id, url)) this.#parts.transport.setRemotes(this.remotes())
+  markReached(id: MemberId, url: string): void {
+    if (this.#addresses.markReached(id, url)) this.#parts.transport.setRemotes(this.remotes())
   }
 
   /** Applies a membership entry. Returns the reason if it was rejected. */
@@ -110,8 +110,8 @@ export class ReplicaMembers {
       store.apply(entry, undefined)
       return rejection
     }
-    const coreChange = coreChangeOf(change)
-    if (coreChange !== undefined) this.#membership = raft.applyMembership(coreChange)
+    const raftChange = raftChangeOf(change)
+    if (raftChange !== undefined) this.#membership = raft.applyMembership(raftChange)
     store.apply(entry, storeCommandOf(change))
     this.#bindDisk(change)
     log.info({ change: change.kind, member: change.id, index: entry.index }, 'the members of the cluster changed')
@@ -120,14 +120,16 @@ export class ReplicaMembers {
     return undefined
   }
 
-  /** Called every tick. @param lostVoter A voter that lost acknowledged entries. The binding table passes that on to later leaders. */
-  reportRolledBack(lostVoter: MemberId | undefined): void {
-    const { id: self, log, rolledBack } = this.#parts
-    if (lostVoter !== undefined) this.bindings.markRolledBack(lostVoter)
+  /**
+   * Called every tick. @param voterWithDataLoss A voter that lost acknowledged entries. The binding table passes that on to later leaders.
+   */
+  reportRolledBack(voterWithDataLoss: MemberId | undefined): void {
+    const { id: self, log, onRolledBack } = this.#parts
+    if (voterWithDataLoss !== undefined) this.bindings.markRolledBack(voterWithDataLoss)
     for (const id of this.bindings.data.rolledBack?.map(memberId) ?? []) {
-      if (this.#lost.has(id) || !this.receivesLog(id)) continue
-      this.#lost.add(id)
-      rolledBack?.(id)
+      if (this.#reportedRolledBack.has(id) || !this.receivesLog(id)) continue
+      this.#reportedRolledBack.add(id)
+      onRolledBack?.(id)
       if (id === self) continue
       const problem =
         'a member came back without the log that it had acknowledged: its disk lost data, and its vote may not be trusted'
@@ -164,7 +166,7 @@ export class ReplicaMembers {
     this.#addresses.keepOnly((other) => this.receivesLog(other))
     if (!this.#isRemoved && store.members.isRemoved(id)) {
       this.#isRemoved = true
-      this.#parts.removed?.()
+      this.#parts.onRemoved?.()
     }
     return true
   }
@@ -173,7 +175,7 @@ export class ReplicaMembers {
     if (change.kind === 'remove' && change.forDisk !== undefined) {
       this.bindings.bind(successorId(change.id, change.forDisk), change.forDisk)
     }
-    // A member that has served already had a data directory, even if data from etcd or of format 2 do not name it.
+    // A member that has served clients already had a data directory, even if data from etcd or of data format 2 do not name it.
     if (change.kind === 'claim' && this.#parts.store.members.get(change.id)?.clientURLs.length === 0) {
       this.bindings.bind(change.id, change.disk)
     }

@@ -9,7 +9,7 @@ import type { Propose } from '../../raft/message.ts'
 import type { Index, Proposal, Term } from '../../raft/types.ts'
 import { isOfKind } from '../../store/commands/command-codec.ts'
 
-export interface LargeBounds {
+export interface LargeWriteLimits {
   /** A command up to this size counts as small, and is never throttled. */
   readonly smallBytesMax: number
   /** Bytes of large proposals in one batch. A larger proposal is appended alone. */
@@ -22,9 +22,9 @@ export interface LargeBounds {
 }
 
 export class LargeProposals {
-  readonly #bounds: LargeBounds
+  readonly #bounds: LargeWriteLimits
   /** Large proposals from followers, in order of arrival. */
-  #held: Propose[] = []
+  #heldBack: Propose[] = []
   #heldBytes = 0
   /** The last index of the batch in flight; undefined if there is none. */
   #lastIndex: Index | undefined
@@ -36,7 +36,7 @@ export class LargeProposals {
   #prefersOwn = false
   #term: Term = 0
 
-  constructor(bounds: LargeBounds) {
+  constructor(bounds: LargeWriteLimits) {
     this.#bounds = bounds
   }
 
@@ -46,7 +46,7 @@ export class LargeProposals {
   }
 
   /** Records that a small write was proposed. */
-  noteSmall(): void {
+  recordSmallProposal(): void {
     this.#sawSmallProposal = true
   }
 
@@ -57,7 +57,7 @@ export class LargeProposals {
     if (large.length === 0) return message
     const bytes = bytesOf(large)
     if (this.#heldBytes + bytes <= this.#bounds.heldBytesMax) {
-      this.#held.push({ ...message, proposals: large })
+      this.#heldBack.push({ ...message, proposals: large })
       this.#heldBytes += bytes
     }
     const small = message.proposals.filter((proposal) => !this.isLarge(proposal))
@@ -89,11 +89,11 @@ export class LargeProposals {
    * @param own This member's waiting large proposals, in order.
    * @returns The number of leading `own` proposals to append, or a follower's message, or undefined if nothing is waiting.
    */
-  next(own: readonly Proposal[]): { readonly ownCount: number } | Propose | undefined {
-    const [held] = this.#held
+  nextBatch(own: readonly Proposal[]): { readonly ownCount: number } | Propose | undefined {
+    const [held] = this.#heldBack
     if (held !== undefined && (own.length === 0 || !this.#prefersOwn)) {
       this.#prefersOwn = true
-      this.#held.shift()
+      this.#heldBack.shift()
       this.#heldBytes -= bytesOf(held.proposals)
       return held
     }
@@ -118,8 +118,8 @@ export class LargeProposals {
   /** Drops proposals that were forwarded in an earlier term. Their origins propose them again. */
   #resetForTerm(term: Term): void {
     this.#term = term
-    this.#held = this.#held.filter((message) => message.term === term)
-    this.#heldBytes = this.#held.reduce((bytes, { proposals }) => bytes + bytesOf(proposals), 0)
+    this.#heldBack = this.#heldBack.filter((message) => message.term === term)
+    this.#heldBytes = this.#heldBack.reduce((bytes, { proposals }) => bytes + bytesOf(proposals), 0)
     this.#lastIndex = undefined
     this.#pausedUntilMs = 0
   }

@@ -13,7 +13,7 @@ import type { StateMachine } from '../../store/state-machine.ts'
 import type { ChangeProposer, MemberChangeQueue, MemberChangeResult } from '../membership/member-changes.ts'
 import { encodeMemberChange, type MemberRequest } from '../membership/member-entry.ts'
 import type { Clock, RequestFailure } from '../ports.ts'
-import { overloaded, type ReplicaWriteResult, type RequestWaiters, requestFailure } from './waiters.ts'
+import { overloadFailure, type ReplicaWriteResult, type RequestWaiters, requestFailure } from './waiters.ts'
 
 export interface RequestsParts {
   readonly id: MemberId
@@ -58,7 +58,7 @@ export class Requests {
       done(requestFailure('MUSTER_NO_SPACE'))
       return false
     }
-    const proposal = this.proposal(command)
+    const proposal = this.toProposal(command)
     const failure = this.#checkAdmission(proposal.data.length)
     if (failure !== undefined) {
       done(failure)
@@ -78,7 +78,7 @@ export class Requests {
   }
 
   /** A change of the membership; see `write`. */
-  change(request: MemberRequest, done: (result: MemberChangeResult) => void): boolean {
+  changeMembers(request: MemberRequest, done: (result: MemberChangeResult) => void): boolean {
     const { clock, changes, waitMsMax } = this.#parts
     if (this.#stopped) done(requestFailure('MUSTER_STOPPED'))
     else if (changes.add(request, done, clock.monotonicMs() + waitMsMax)) return true
@@ -86,8 +86,11 @@ export class Requests {
     return false
   }
 
-  /** Encodes `command` as a proposal with the next sequence number. Its fence is omitted until every member can read it. */
-  proposal(command: Command): Proposal {
+  /**
+   * Encodes `command` as a proposal with the next sequence number. Its fence (`store/commands/fence.ts`) is omitted until every member can
+   * read it.
+   */
+  toProposal(command: Command): Proposal {
     const { level } = this.#parts.store
     assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
     return this.#makeProposal(EntryKind.command, encodeCommand(command, level))
@@ -113,7 +116,7 @@ export class Requests {
   #checkAdmission(bytes: number): RequestFailure | undefined {
     if (this.#stopped) return requestFailure('MUSTER_STOPPED')
     const limit = this.#parts.waiters.limitReached(bytes)
-    return limit === undefined ? undefined : overloaded(limit)
+    return limit === undefined ? undefined : overloadFailure(limit)
   }
 
   #makeProposal(kind: EntryKind, data: Uint8Array): Proposal {

@@ -40,7 +40,7 @@ export function requestFailure(code: RequestFailureCode): RequestFailure {
 }
 
 /** The failure for a full queue. @param limit The name of the limit, as the client sees it. */
-export function overloaded(limit: string): RequestFailure {
+export function overloadFailure(limit: string): RequestFailure {
   return { ok: false, condition: 'MUSTER_OVERLOADED', limit }
 }
 
@@ -95,7 +95,7 @@ export class RequestWaiters {
   }
 
   /** The writes to hand to the core now. The caller marks them with `markProposed` or leaves them here. */
-  unproposed(): readonly WriteWaiter[] {
+  unproposedWrites(): readonly WriteWaiter[] {
     return this.#unproposed
   }
 
@@ -107,7 +107,7 @@ export class RequestWaiters {
 
   /** Fails unproposed writes, by default all of them, that the core did not accept. */
   failUnproposed(failure: RequestFailure, waiters = this.#unproposed as readonly WriteWaiter[]): void {
-    for (const waiter of waiters) this.settle(waiter, failure)
+    for (const waiter of waiters) this.completeWrite(waiter, failure)
     this.#removeFromUnproposed(waiters)
   }
 
@@ -146,13 +146,13 @@ export class RequestWaiters {
   }
 
   /** Completes a write, with the outcome of its entry or with a failure. */
-  settle(waiter: WriteWaiter, result: ReplicaWriteResult): void {
+  completeWrite(waiter: WriteWaiter, result: ReplicaWriteResult): void {
     this.#forget(waiter)
     this.#callbacks.push(() => waiter.done(result))
   }
 
   /** Completes the reads that waited for an index up to `appliedIndex`. */
-  applied(appliedIndex: Index): void {
+  completeReadsUpTo(appliedIndex: Index): void {
     for (const [context, batch] of this.#submittedReads) {
       if (batch.index === undefined || batch.index > appliedIndex) continue
       this.#submittedReads.delete(context)
@@ -202,14 +202,14 @@ export class RequestWaiters {
    *
    * @param timeoutCode Chooses the failure code of a write that was sent to a leader.
    */
-  expire(nowMs: number, timeoutCode: (waiter: WriteWaiter) => RequestFailureCode): void {
+  failTimedOut(nowMs: number, timeoutCode: (waiter: WriteWaiter) => RequestFailureCode): void {
     let isAnyUnproposed = false
     for (const waiter of this.#writes.values()) {
       if (waiter.deadlineMs > nowMs) break
       isAnyUnproposed ||= waiter.proposedTerm === 0
       this.#fail(waiter, waiter.proposedTerm === 0 ? 'MUSTER_NO_LEADER' : timeoutCode(waiter))
     }
-    // A write whose client was told that nothing was applied must never be proposed afterwards.
+    // A write that has failed with "nothing was applied" must never be proposed afterwards.
     if (isAnyUnproposed || this.#hasUnsent) this.#collectUnproposed()
     if (this.#readCount === 0) return
     this.#unsubmittedReads = this.#expireReads(this.#droppedReads.concat(this.#unsubmittedReads), nowMs)
@@ -253,7 +253,7 @@ export class RequestWaiters {
   }
 
   #fail(waiter: WriteWaiter, code: RequestFailureCode): void {
-    this.settle(waiter, requestFailure(code))
+    this.completeWrite(waiter, requestFailure(code))
   }
 
   #forget(waiter: WriteWaiter): void {

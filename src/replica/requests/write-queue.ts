@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert'
 
-/** Gaps that are left alone, however few writes wait. Too low: more copying. */
+/** The arrays are compacted only once they have more gaps than this. A lower number means more copying. */
 const GAPS_MIN = 64
 
 export class WriteQueue<Write> {
@@ -21,13 +21,13 @@ export class WriteQueue<Write> {
   }
 
   /** The number of slots, including gaps. */
-  get places(): number {
+  get slotCount(): number {
     return this.#seqs.length
   }
 
   add(seq: number, write: Write): void {
     assert(seq > (this.#seqs.at(-1) ?? -1), 'request numbers rise')
-    if (this.places - this.#size > Math.max(GAPS_MIN, this.#size)) this.#closeGaps()
+    if (this.slotCount - this.#size > Math.max(GAPS_MIN, this.#size)) this.#closeGaps()
     this.#seqs.push(seq)
     this.#writes.push(write)
     this.#size += 1
@@ -47,7 +47,7 @@ export class WriteQueue<Write> {
     return true
   }
 
-  /** From the oldest on. Writes may be deleted meanwhile, but not added. */
+  /** Yields the writes, oldest first. Writes may be deleted meanwhile, but not added. */
   *values(): Generator<Write, void, void> {
     for (const write of this.#writes) if (write !== undefined) yield write
   }

@@ -72,7 +72,7 @@ export class Checkpoints {
     this.#needsFull ||= isFull
   }
 
-  count(applied: readonly Entry[]): void {
+  countApplied(applied: readonly Entry[]): void {
     this.#entries += applied.length
     for (const entry of applied) this.#bytes += entry.data.length
   }
@@ -85,20 +85,20 @@ export class Checkpoints {
   }
 
   /** Called once per iteration. Captures a checkpoint if one is due. */
-  take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
-    const load = this.#load(store.unsavedBytes)
-    const isWanted = load >= 1 || this.#needsFull || this.#isDeferred || this.#waiting.length > 0
-    if (!isWanted || (!this.isOverdue(store) && (this.#inProgress > 0 || store.sweeping))) return undefined
+  captureIfDue(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
+    const dueRatio = this.#dueRatio(store.unsavedBytes)
+    const isWanted = dueRatio >= 1 || this.#needsFull || this.#isDeferred || this.#waiting.length > 0
+    if (!isWanted || (!this.isOverdue(store) && (this.#inProgress > 0 || store.isSweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
     // A full checkpoint goes into a new generation, which checks for free space as it is written.
-    const capacity = load === 0 || this.#needsFull ? 'enough' : this.#capacity()
+    const capacity = dueRatio === 0 || this.#needsFull ? 'enough' : this.#capacity()
     this.#isDeferred = capacity === 'none'
-    if (this.#isDeferred || (load === 0 && !this.#needsFull)) {
+    if (this.#isDeferred || (dueRatio === 0 && !this.#needsFull)) {
       for (const done of waiting) done()
       return undefined
     }
-    if (capacity === 'keysOnly') store.history.clear(store.storeIndex)
+    if (capacity === 'keysOnly') store.history.clearUpTo(store.storeIndex)
     const data = store.captureCheckpoint(this.#needsFull)
     const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
     this.#needsFull = false
@@ -118,28 +118,28 @@ export class Checkpoints {
    * tree. Otherwise one small delete command could stall every member until its last checkpoint is written.
    */
   isOverdue(store: StateMachine): boolean {
-    return this.#load(store.unsavedBytes - store.tree.removedBytes) >= OVERDUE_FACTOR
+    return this.#dueRatio(store.unsavedBytes - store.tree.removedBytes) >= OVERDUE_FACTOR
   }
 
-  #load(nodeBytes: number): number {
+  #dueRatio(nodeBytes: number): number {
     const { entries, bytes } = this.#bounds
     return Math.max(this.#entries / entries, Math.max(this.#bytes, nodeBytes) / bytes)
   }
 
   #onFinished(
-    { marks, isFull, saved }: Omit<Checkpoint, 'membership'>,
+    { stateMeta, isFull, markSaved }: Omit<Checkpoint, 'membership'>,
     isSaved: boolean,
     waiting: (() => void)[],
   ): void {
     this.#inProgress -= 1
-    saved()
+    markSaved()
     if (!isSaved) {
       this.#needsFull = true
       this.#waiting.push(...waiting)
       return
     }
-    this.#savedIndex = Math.max(this.#savedIndex, marks.appliedIndex)
-    if (isFull) this.#fullIndex = marks.appliedIndex
+    this.#savedIndex = Math.max(this.#savedIndex, stateMeta.appliedIndex)
+    if (isFull) this.#fullIndex = stateMeta.appliedIndex
     for (const done of waiting) done()
   }
 }

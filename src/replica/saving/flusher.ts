@@ -1,8 +1,8 @@
 /**
  * Tracks the callers of `requestFlush`, which wait for the log to be synced.
  *
- * An iteration without entries or a vote is not normally synced. Without a flush, the commit index and the binding table would wait for one
- * that is.
+ * An iteration of the replica loop is normally synced only if it has entries or a vote. Without a flush, the commit index and the binding
+ * table (`membership/binding-table.ts`) would reach the disk only with the next such iteration.
  */
 
 export class Flusher {
@@ -28,7 +28,7 @@ export class Flusher {
   }
 
   /** Called when the open iteration is on disk. */
-  written(): void {
+  markWritten(): void {
     const flushed = this.#inProgress
     this.#inProgress = []
     for (const done of flushed) done()

@@ -1,8 +1,9 @@
 /**
- * Records, run-length encoded, how far each applied entry advanced the store index. A rejected write does not advance it.
+ * Records, run-length encoded, how far each applied entry advanced the store index. That amount is the entry's *step*. A rejected write has
+ * a step of 0.
  *
- * The list goes into the next log record, and only a salvage reads it (`disk/salvage/replay.ts`). Once an entry is lost, replaying the
- * later ones no longer reproduces their store indexes, or whether their conditions held.
+ * The list goes into the next log record, and is read only to salvage a damaged data directory (`disk/salvage/replay.ts`). Once an entry is
+ * lost, replaying the later ones no longer reproduces their store indexes, or whether their conditions held.
  */
 import type { Index } from '../../raft/types.ts'
 
@@ -17,7 +18,7 @@ export interface IndexStep {
   readonly to: number
 }
 
-/** The list stays short, because every checkpoint syncs the log and so takes it. */
+/** Collects the steps. The list stays short, because every checkpoint syncs the log, and each synced write takes the list. */
 export class IndexSteps {
   #list: number[] | undefined
   #nextIndex: Index = 0
@@ -43,7 +44,7 @@ export class IndexSteps {
 export function* stepsIn(list: StepList): Generator<readonly [Index, IndexStep], void, void> {
   let [index = 0, from = 0] = list
   for (let at = 2; at < list.length; at += 2) {
-    const [count = 0, taken = 0] = list.slice(at, at + 2)
-    for (let done = 0; done < count; done += 1, from += taken) yield [index++, { from, to: from + taken }]
+    const [count = 0, step = 0] = list.slice(at, at + 2)
+    for (let done = 0; done < count; done += 1, from += step) yield [index++, { from, to: from + step }]
   }
 }

@@ -35,7 +35,7 @@ export class LogRetention {
   }
 
   /** An entry was applied (or found applied at the start). */
-  applied(entry: Entry): void {
+  recordApplied(entry: Entry): void {
     const bytes = entry.data.length + ENTRY_OVERHEAD_BYTES
     const last = this.#segments.at(-1)
     if (last === undefined || last.count >= this.#segmentSize || last.bytes >= this.#bounds.bytesMax / 16) {
@@ -55,10 +55,10 @@ export class LogRetention {
    * @param followerIndex The lowest index that an active follower has, or is receiving as a snapshot. Later entries are kept until the log
    * is `FOLLOWER_RETENTION_FACTOR` times too large. A follower that still needs them then gets a new snapshot.
    * @param savedIndex The last entry that a checkpoint covers. Later entries are needed for replay.
-   * @param isDiskShort If true, the log may not outgrow `bytesMax` for a follower, because compactions need the space.
+   * @param isDiskSpaceLow If true, the log may not outgrow `bytesMax` for a follower, because compactions need the space.
    */
-  trimTo(followerIndex: Index, savedIndex: Index, isDiskShort = false): Index | undefined {
-    const factor = isDiskShort ? 1 : FOLLOWER_RETENTION_FACTOR
+  takeTrimIndex(followerIndex: Index, savedIndex: Index, isDiskSpaceLow = false): Index | undefined {
+    const factor = isDiskSpaceLow ? 1 : FOLLOWER_RETENTION_FACTOR
     let index: Index | undefined
     while (this.#segments.length > 1) {
       const oldest = this.#segments[0]
@@ -73,7 +73,7 @@ export class LogRetention {
     return index
   }
 
-  /** Entries up to `index` are gone. */
+  /** Records that the entries up to `index` were trimmed. */
   dropTo(index: Index): void {
     for (
       let oldest = this.#segments[0];

@@ -1,9 +1,10 @@
 /**
- * Activates a state that did not come from this member's log: a new cluster, a backup, etcd's data or an older format.
+ * Activates a state that did not come from this member's log: a new cluster, a backup, etcd's data or an older data format.
  *
- * The state is staged first, and one write to the log switches to it. So a crash leaves either the old state or the new one.
+ * The state is first saved beside the active one (staged), and one write to the log switches to it. So a crash leaves either the old state
+ * or the new one.
  */
-import type { Disk, LogMetadataChanges, Staging, StoredMemberState } from '../disk.ts'
+import type { Disk, LogMetadataChanges, StagedState, StoredMemberState } from '../disk.ts'
 import type { BindingTableData } from '../membership/binding-table.ts'
 
 /**
@@ -14,19 +15,22 @@ export async function saveState(
   disk: Disk,
   { raft, store }: StoredMemberState,
   metadata: LogMetadataChanges = {},
-  staging?: Staging,
+  staging?: StagedState,
 ): Promise<void> {
   const { identity, hardState, logStart, membership, entries } = raft
   const data = store.captureCheckpoint(staging === undefined)
   const generation = await (staging ?? disk.stage(true)).finish({ ...data, membership })
   await disk.write(
-    { metadata: { identity, hardState, logStart, generation, ...metadata }, entries, startsAnew: true },
+    { metadata: { identity, hardState, logStart, generation, ...metadata }, entries, discardsEarlierEntries: true },
     true,
   )
-  data.saved()
+  data.markSaved()
 }
 
-/** The metadata change that records that a data directory is bound to its member id. */
-export function bindingMetadata(roster: BindingTableData): LogMetadataChanges {
-  return { roster, application: null, isRestored: null }
+/**
+ * The metadata change that records that a data directory is bound to its member id. It stores the binding table (`roster`), and clears the
+ * join progress (`application`).
+ */
+export function bindingMetadata(bindings: BindingTableData): LogMetadataChanges {
+  return { roster: bindings, application: null, isRestored: null }
 }

@@ -7,13 +7,13 @@ import type { InstallSnapshot } from '../../raft/message.ts'
 import type { Membership } from '../../raft/types.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import type { StateMetadata } from '../../store/saving/rows.ts'
-import { receiveState, sendState } from '../../store/saving/snapshot.ts'
+import { encodeSnapshot, receiveSnapshot } from '../../store/saving/snapshot.ts'
 import type { Disk } from '../disk.ts'
 import type { Replica } from '../replica.ts'
 
 /** A point-in-time view of the state. */
-export interface OpenState {
-  readonly marks: StateMetadata
+export interface StateView {
+  readonly stateMeta: StateMetadata
   readonly membership: Membership
   /** To be read once. The disk keeps the past events of that moment until reading ends. */
   readonly chunks: AsyncIterable<Buffer>
@@ -23,22 +23,22 @@ export interface OpenState {
 
 /** A snapshot that is ready to send: the message that describes it, and its bytes. */
 export interface OpenedSnapshot {
-  readonly offer: InstallSnapshot
+  readonly message: InstallSnapshot
   readonly chunks: AsyncIterable<Buffer>
 }
 
 /** Nodes come from memory, so damage on this disk never reaches another member or a backup. */
-export function openState({ store, members }: Replica, disk: Disk, pause: () => Promise<void>): OpenState {
+export function openStateView({ store, members }: Replica, disk: Disk, yieldToLoop: () => Promise<void>): StateView {
   const image = store.captureImage()
   const history = disk.pinHistory()
   async function* chunks(): AsyncIterable<Buffer> {
     try {
-      yield* sendState(image, history, pause)
+      yield* encodeSnapshot(image, history, yieldToLoop)
     } finally {
       history.release()
     }
   }
-  return { marks: image.marks, membership: members.membership, chunks: chunks(), release: history.release }
+  return { stateMeta: image.stateMeta, membership: members.membership, chunks: chunks(), release: history.release }
 }
 
 /**
@@ -46,14 +46,14 @@ export function openState({ store, members }: Replica, disk: Disk, pause: () => 
  * @returns undefined if an entry of a later term was applied since. The leader of the offer's term may not send that state, and the current
  * leader makes its own offer.
  */
-export function toOutgoingSnapshot(state: OpenState, offer: InstallSnapshot): OpenedSnapshot | undefined {
-  const { appliedIndex, appliedTerm, stampMs } = state.marks
+export function toOutgoingSnapshot(state: StateView, offer: InstallSnapshot): OpenedSnapshot | undefined {
+  const { appliedIndex, appliedTerm, stampMs } = state.stateMeta
   if (appliedTerm > offer.term) {
     state.release()
     return undefined
   }
   const snapshot = { index: appliedIndex, term: appliedTerm, stampMs, membership: state.membership }
-  return { offer: { ...offer, snapshot }, chunks: state.chunks }
+  return { message: { ...offer, snapshot }, chunks: state.chunks }
 }
 
 /**
@@ -61,7 +61,7 @@ export function toOutgoingSnapshot(state: OpenState, offer: InstallSnapshot): Op
  *
  * @returns Whether the core accepted it. If not, it is discarded. Rejects if the stream is damaged or truncated.
  */
-export async function stageIncoming(
+export async function stageIncomingSnapshot(
   replica: Replica,
   disk: Disk,
   message: InstallSnapshot,
@@ -71,11 +71,13 @@ export async function stageIncoming(
   const staging = disk.stage(false)
   let accepted = false
   try {
-    const store = await receiveState(chunks, staging, options)
+    const store = await receiveSnapshot(chunks, staging, options)
     const { index, term, stampMs, membership } = message.snapshot
     if (store.appliedIndex !== index || store.appliedTerm !== term || store.clockMs !== stampMs) return false
     const generation = await staging.finish({ ...store.captureCheckpoint(), membership })
-    accepted = await new Promise<boolean>((resolve) => replica.installStaged(message, { generation, store }, resolve))
+    accepted = await new Promise<boolean>((resolve) =>
+      replica.offerStagedSnapshot(message, { generation, store }, resolve),
+    )
     return accepted
   } finally {
     if (!accepted) staging.discard()

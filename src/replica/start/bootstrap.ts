@@ -33,9 +33,9 @@ export function addedMemberId(peerUrls: readonly string[], wallMs: number): Memb
   return memberId(hashToId([...[...peerUrls].sort(), String(Math.floor(wallMs / 1000))]))
 }
 
-/** The id of the member that replaces `lost` with the data directory `disk`. Every member computes the same id. */
-export function successorId(lost: MemberId, disk: string): MemberId {
-  return memberId(hashToId([lost, disk]))
+/** The id of the member that replaces `lostId`, given the id of its data directory (`disk`). Every member computes the same id. */
+export function successorId(lostId: MemberId, disk: string): MemberId {
+  return memberId(hashToId([lostId, disk]))
 }
 
 /** Id of a cluster: from the ids of its initial members in ascending order. */
@@ -58,7 +58,7 @@ export function initialIdentity(members: readonly InitialMember[], name: string,
  *
  * @param name Must be one of `members`.
  */
-export function bootstrap(
+export function bootstrapState(
   members: readonly InitialMember[],
   name: string,
   token: string,

@@ -10,7 +10,7 @@ import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind, type MemberId, memberId, type SnapshotMeta } from '../../raft/types.ts'
 import type { Command } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
-import { UNCONDITIONAL } from '../../store/commands/fence.ts'
+import { UNCONDITIONAL_FENCE } from '../../store/commands/fence.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { addIndexGap } from '../../store/tree/index-gaps.ts'
 import type { LogMetadata, LogMetadataChanges, StoredRaftState } from '../disk.ts'
@@ -31,10 +31,10 @@ export interface ForceFlags {
 }
 
 /**
- * Whether to force a new cluster at this start. A flag left on from an earlier start is ignored, or it would split the cluster at every
- * restart.
+ * Whether to force a new cluster at this start. A flag left on from an earlier start (recorded as `isRefounded`) is ignored, or it would
+ * split the cluster at every restart.
  */
-export function isForced(
+export function isNewClusterForced(
   flags: ForceFlags,
   clusterId: string | undefined,
   metadata: Pick<LogMetadata, 'isRefounded'>,
@@ -42,14 +42,17 @@ export function isForced(
   return flags.forceNewClusterFrom === clusterId || (flags.forceNewCluster && metadata.isRefounded !== true)
 }
 
-/** The log metadata to save with the result of `toSingleMemberCluster`. */
+/**
+ * The log metadata to save with the result of `toSingleMemberCluster`. `roster` is the stored name of the binding table, which binds each
+ * member id to one data directory.
+ */
 export function forcedClusterMetadata(
   flags: ForceFlags,
   self: MemberId,
   randomId: () => string,
 ): LogMetadataChanges & { readonly roster: BindingTableData } {
-  const roster: BindingTableData = { ...singleMemberBindings(randomId(), self, randomId()), isForced: true }
-  return { ...bindingMetadata(roster), roster, isRefounded: flags.forceNewCluster || null }
+  const bindings: BindingTableData = { ...singleMemberBindings(randomId(), self, randomId()), isForced: true }
+  return { ...bindingMetadata(bindings), roster: bindings, isRefounded: flags.forceNewCluster || null }
 }
 
 /** The store command for a membership entry that is replayed during recovery. Later entries depend on the store index that it consumes. */
@@ -58,7 +61,7 @@ export function commandOfChange({ data }: Entry, store: StateMachine, self: stri
   const voters = store.members.list().map(({ id }) => memberId(id))
   if (validateMemberChange(change, { voters, learners: [] }, store.members) !== undefined) return undefined
   return change.kind === 'remove' && change.id === self
-    ? { kind: 'skipIndex', to: store.storeIndex + 1, fence: UNCONDITIONAL }
+    ? { kind: 'skipIndex', to: store.storeIndex + 1, fence: UNCONDITIONAL_FENCE }
     : storeCommandOf(change)
 }
 

@@ -19,25 +19,25 @@ export interface DiscoveryParts {
  * Resolves `--discovery` or `--discovery-srv` into the initial cluster, and returns the other settings unchanged. Waits until all members
  * have registered.
  *
- * @param id computes this member's id, with the discovery URL in place of the cluster token.
+ * @param computeMemberId computes this member's id, with the discovery URL in place of the cluster token.
  * @throws DiscoveryError with one sentence for the user.
  */
 export async function resolveInitialCluster(
   config: Config,
-  id: (token: string) => string,
+  computeMemberId: (token: string) => string,
   { log, resolver = systemResolver() }: DiscoveryParts,
 ): Promise<Config> {
   const { name, initialAdvertisePeerUrls, discovery, discoverySrv: domain, discoverySrvName: suffix } = config
   if (domain !== '') {
     const initialCluster = await lookUpSrvCluster({ domain, suffix, resolver, log }, name, initialAdvertisePeerUrls)
     // DNS may list this member by name although it advertises an address. All members must use the same URL text.
-    const own = initialCluster.find((member) => member.name === name)?.peerUrls ?? initialAdvertisePeerUrls
-    return { ...config, initialCluster, initialAdvertisePeerUrls: own }
+    const ownPeerUrls = initialCluster.find((member) => member.name === name)?.peerUrls ?? initialAdvertisePeerUrls
+    return { ...config, initialCluster, initialAdvertisePeerUrls: ownPeerUrls }
   }
   if (discovery === '' || config.initialClusterState === 'existing') return config
   const registry = await openRegistry(config)
   try {
-    const self = { id: id(discovery), name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }
+    const self = { id: computeMemberId(discovery), name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }
     const { joinCluster } = await import('./token.ts')
     const initialCluster = await joinCluster({ registry, url: discovery, log }, self)
     return { ...config, initialCluster, initialClusterToken: discovery }

@@ -36,10 +36,10 @@ const RECORDS_MAX = 100
 /** Returns the peer URLs in the SRV records, TLS URLs first. Throws a DiscoveryError MUSTER_DISCOVERY_SRV. */
 export async function lookUpSrvPeers(options: SrvOptions): Promise<readonly ConfigEndpoint[]> {
   const { domain, suffix, resolver } = options
-  const end = suffix === '' ? '' : `-${suffix}`
+  const serviceSuffix = suffix === '' ? '' : `-${suffix}`
   const services = [
-    { scheme: 'https', service: `_etcd-server-ssl${end}._tcp.${domain}` },
-    { scheme: 'http', service: `_etcd-server${end}._tcp.${domain}` },
+    { scheme: 'https', service: `_etcd-server-ssl${serviceSuffix}._tcp.${domain}` },
+    { scheme: 'http', service: `_etcd-server${serviceSuffix}._tcp.${domain}` },
   ] as const
   const answers = await Promise.allSettled(services.map(({ service }) => resolver.srv(service)))
   const peers = answers.flatMap((answer, at) => {
@@ -67,11 +67,11 @@ export async function lookUpSrvCluster(
   advertised: readonly ConfigEndpoint[],
 ): Promise<readonly InitialClusterMember[]> {
   const peers = await lookUpSrvPeers(options)
-  const own = new Set((await Promise.all(advertised.map((url) => resolveLocations(options, url)))).flat())
+  const ownLocations = new Set((await Promise.all(advertised.map((url) => resolveLocations(options, url)))).flat())
   const members: InitialClusterMember[] = []
   const ownUrls: ConfigEndpoint[] = []
   for (const peer of peers) {
-    const isOwn = (await resolveLocations(options, peer)).some((location) => own.has(location))
+    const isOwn = (await resolveLocations(options, peer)).some((location) => ownLocations.has(location))
     if (isOwn) ownUrls.push(peer)
     else members.push({ name: `${members.length}`, peerUrls: [peer] })
     options.log.info({ url: peer.href, self: isOwn }, 'DNS names a member')

@@ -19,7 +19,7 @@ export function systemResolver(servers: readonly string[] = []): Resolver {
     addresses: async (host) => {
       if (isIP(host) !== 0) return [host]
       if (servers.length > 0) return resolver.resolve4(host)
-      return (await dnsCache.lookUp(host)).map(({ address }) => address)
+      return (await dnsCache.resolveUncached(host)).map(({ address }) => address)
     },
   }
 }

@@ -36,18 +36,18 @@ export interface RegistryOptions {
   /** URL of an HTTP proxy, or empty. */
   readonly proxy: string
   /** The timeout of a read or write. */
-  readonly readMsMax?: number
+  readonly requestTimeoutMs?: number
   /** The timeout of a watch, after which the registry is read again. */
-  readonly watchMsMax?: number
+  readonly watchTimeoutMs?: number
 }
 
-const READ_MS_MAX = 5_000
-const WATCH_MS_MAX = 300_000
+const REQUEST_TIMEOUT_MS = 5_000
+const WATCH_TIMEOUT_MS = 300_000
 /** A larger response cannot come from a registry. */
 const RESPONSE_BYTES_MAX = 1024 * 1024
 const REDIRECTS_MAX = 10
 /** The largest cluster size accepted. A larger one is assumed to be a typo, since Raft would not work with so many members. */
-const SIZE_MAX = 100
+const CLUSTER_SIZE_MAX = 100
 
 interface RegistryResponse {
   readonly status: number
@@ -65,31 +65,36 @@ interface RegistryNodeJson {
 export class DiscoveryRegistry {
   readonly #url: string
   readonly #agent: Dispatcher
-  readonly #readMsMax: number
-  readonly #watchMsMax: number
+  readonly #requestTimeoutMs: number
+  readonly #watchTimeoutMs: number
 
-  constructor({ url, proxy, readMsMax = READ_MS_MAX, watchMsMax = WATCH_MS_MAX }: RegistryOptions) {
+  constructor({
+    url,
+    proxy,
+    requestTimeoutMs = REQUEST_TIMEOUT_MS,
+    watchTimeoutMs = WATCH_TIMEOUT_MS,
+  }: RegistryOptions) {
     this.#url = url.replace(/\/+$/, '')
-    const limits = { allowH2: false, maxResponseSize: RESPONSE_BYTES_MAX, connectTimeout: readMsMax }
+    const limits = { allowH2: false, maxResponseSize: RESPONSE_BYTES_MAX, connectTimeout: requestTimeoutMs }
     const isSecure = /^https:/i.test(url) || /^https:/i.test(proxy)
-    const trust = { allowH2: false, ...(isSecure && verifyingOptions()) }
+    const tlsOptions = { allowH2: false, ...(isSecure && verifyingOptions()) }
     this.#agent =
       proxy === ''
-        ? new Agent({ ...limits, connect: trust })
-        : new ProxyAgent({ ...limits, uri: proxyUrl(proxy), requestTls: trust, proxyTls: trust })
-    this.#readMsMax = readMsMax
-    this.#watchMsMax = watchMsMax
+        ? new Agent({ ...limits, connect: tlsOptions })
+        : new ProxyAgent({ ...limits, uri: proxyUrl(proxy), requestTls: tlsOptions, proxyTls: tlsOptions })
+    this.#requestTimeoutMs = requestTimeoutMs
+    this.#watchTimeoutMs = watchTimeoutMs
   }
 
   /** Reads size and entries. Throws RegistryUnreachable, or a DiscoveryError MUSTER_DISCOVERY_BAD_TOKEN. */
-  async view(): Promise<RegistryView> {
-    const sizeResponse = await this.#request('GET', '/_config/size', this.#readMsMax)
+  async read(): Promise<RegistryView> {
+    const sizeResponse = await this.#request('GET', '/_config/size', this.#requestTimeoutMs)
     if (sizeResponse.status !== 200) throw badTokenError(errorText(sizeResponse))
     const text = (sizeResponse.body['node'] as RegistryNodeJson | undefined)?.value ?? ''
     const size = Number(text)
-    if (!/^[0-9]+$/.test(text) || size < 1 || size > SIZE_MAX) throw badTokenError('discovery: size key is bad')
+    if (!/^[0-9]+$/.test(text) || size < 1 || size > CLUSTER_SIZE_MAX) throw badTokenError('discovery: size key is bad')
 
-    const listResponse = await this.#request('GET', '', this.#readMsMax)
+    const listResponse = await this.#request('GET', '', this.#requestTimeoutMs)
     if (listResponse.status !== 200) throw badTokenError(errorText(listResponse))
     const nodes = (listResponse.body['node'] as RegistryNodeJson | undefined)?.nodes ?? []
     const entries = nodes
@@ -99,10 +104,10 @@ export class DiscoveryRegistry {
     return { size, entries, index: listResponse.index }
   }
 
-  /** Creates an entry. Returns false if the id is already registered. Throws like `view`. */
+  /** Creates an entry. Returns false if the id is already registered. Throws like `read`. */
   async create(id: string, value: string): Promise<boolean> {
     const body = new URLSearchParams({ value }).toString()
-    const response = await this.#request('PUT', `/${id}?prevExist=false`, this.#readMsMax, body)
+    const response = await this.#request('PUT', `/${id}?prevExist=false`, this.#requestTimeoutMs, body)
     if (response.status === 201 || response.status === 200) return true
     if (response.body['errorCode'] === 105) return false
     throw badTokenError(errorText(response))
@@ -110,7 +115,13 @@ export class DiscoveryRegistry {
 
   /** Resolves when something changes after `index`, or when the watch times out. Throws RegistryUnreachable. */
   async waitForChange(index: number): Promise<void> {
-    await this.#request('GET', `?wait=true&recursive=true&waitIndex=${index + 1}`, this.#watchMsMax, undefined, true)
+    await this.#request(
+      'GET',
+      `?wait=true&recursive=true&waitIndex=${index + 1}`,
+      this.#watchTimeoutMs,
+      undefined,
+      true,
+    )
   }
 
   async close(): Promise<void> {

@@ -11,13 +11,13 @@ import { parseCluster } from '../config/values.ts'
 import { DiscoveryError } from './errors.ts'
 import { type DiscoveryRegistry, type RegistryEntry, RegistryUnreachable, type RegistryView } from './token-registry.ts'
 
-export interface JoinOptions {
+export interface TokenDiscoveryOptions {
   readonly registry: DiscoveryRegistry
   /** The discovery URL as the user gave it, for messages. */
   readonly url: string
   readonly log: Log
   /** Waits before the next try. Milliseconds. */
-  readonly pause?: (ms: number) => Promise<unknown>
+  readonly sleep?: (ms: number) => Promise<unknown>
 }
 
 /** This member, as it registers. */
@@ -39,9 +39,12 @@ const POLL_INTERVAL_MS = 1_000
  * @returns the members of the new cluster, including this one.
  * @throws DiscoveryError with any code but MUSTER_DISCOVERY_SRV.
  */
-export async function joinCluster(options: JoinOptions, self: Registrant): Promise<readonly InitialClusterMember[]> {
+export async function joinCluster(
+  options: TokenDiscoveryOptions,
+  self: Registrant,
+): Promise<readonly InitialClusterMember[]> {
   const { registry, url } = options
-  throwIfFull(await withRetry(options, () => registry.view()), self.id)
+  throwIfFull(await withRetry(options, () => registry.read()), self.id)
   const value = self.peerUrls.map((peerUrl) => `${self.name}=${peerUrl}`).join(',')
   let tries = 0
   const created = await withRetry(options, () => {
@@ -50,7 +53,7 @@ export async function joinCluster(options: JoinOptions, self: Registrant): Promi
   })
   // After a retry, an existing entry may come from our own attempt whose response was lost. On the first attempt it must come from an
   // earlier run of this member, whose votes may already count.
-  if (!created && (tries === 1 || !(await withRetry(options, () => registry.view())).entries.some(isOurs))) {
+  if (!created && (tries === 1 || !(await withRetry(options, () => registry.read())).entries.some(isOurs))) {
     throw new DiscoveryError(
       'MUSTER_DISCOVERY_TAKEN',
       `member "${self.name}" has previously registered with discovery service token (${url}), and its data directory holds ` +
@@ -65,22 +68,22 @@ export async function joinCluster(options: JoinOptions, self: Registrant): Promi
 }
 
 /** Waits for all members and returns them without registering, for a process that is not a member. Throws like `joinCluster`. */
-export async function observeCluster(options: JoinOptions): Promise<readonly InitialClusterMember[]> {
+export async function observeCluster(options: TokenDiscoveryOptions): Promise<readonly InitialClusterMember[]> {
   return waitForAllMembers(options, undefined)
 }
 
 /** Reads, and waits for changes, until there are as many entries as the cluster has members. */
 async function waitForAllMembers(
-  options: JoinOptions,
+  options: TokenDiscoveryOptions,
   id: string | undefined,
 ): Promise<readonly InitialClusterMember[]> {
-  const { registry, log, pause = wait } = options
+  const { registry, log, sleep = wait } = options
   let knownCount = -1
   while (true) {
-    const view = await withRetry(options, () => registry.view())
+    const view = await withRetry(options, () => registry.read())
     if (id !== undefined) throwIfFull(view, id)
     if (view.entries.length >= view.size) return membersOf(view)
-    if (view.entries.length === knownCount) await pause(POLL_INTERVAL_MS)
+    if (view.entries.length === knownCount) await sleep(POLL_INTERVAL_MS)
     else {
       knownCount = view.entries.length
       log.info(
@@ -94,8 +97,8 @@ async function waitForAllMembers(
 
 /** Only the first `size` entries form the cluster. */
 function throwIfFull(view: RegistryView, id: string): void {
-  const first = view.entries.slice(0, view.size)
-  if (first.length < view.size || first.some((entry) => entry.id === id)) return
+  const admitted = view.entries.slice(0, view.size)
+  if (admitted.length < view.size || admitted.some((entry) => entry.id === id)) return
   const message = 'failed to join discovery cluster (discovery: cluster is full)'
   throw new DiscoveryError('MUSTER_DISCOVERY_FULL', message, membersOf(view))
 }
@@ -121,15 +124,15 @@ function unusableTokenError(reason: string): DiscoveryError {
 }
 
 /** Retries with exponential backoff until the registry responds. */
-async function withRetry<T>(options: JoinOptions, attempt: () => Promise<T>): Promise<T> {
-  const { log, url, pause = wait } = options
+async function withRetry<T>(options: TokenDiscoveryOptions, attempt: () => Promise<T>): Promise<T> {
+  const { log, url, sleep = wait } = options
   for (let waitMs = BACK_OFF_MS_MIN; ; waitMs = Math.min(2 * waitMs, BACK_OFF_MS_MAX)) {
     try {
       return await attempt()
     } catch (error) {
       if (!(error instanceof RegistryUnreachable)) throw error
       log.warn({ reason: error.message }, `cannot reach the discovery token ${url}: trying again in ${waitMs / 1000} s`)
-      await pause(waitMs)
+      await sleep(waitMs)
     }
   }
 }

@@ -11,7 +11,7 @@ import type { Node } from '../../store/tree/node.ts'
 const CACHE_MS_MAX = 5_000
 
 export class DeadlineCache {
-  /** The earliest deadline of any address key at the last read. */
+  /** The earliest deadline of any address key (the key that holds an instance's address) at the last read. */
   earliestDeadlineMs = 0
   /** Detects added and removed keys: a removal replaces the directory's node, and a new key increases its size. */
   readonly #fingerprint: readonly unknown[]

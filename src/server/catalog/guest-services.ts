@@ -16,7 +16,7 @@ export class GuestServices implements ServiceSource {
   readonly done = Promise.resolve()
   readonly #catalog: MemberCatalog
   readonly #store: Pick<StateMachine, 'auth' | 'storeIndex'>
-  readonly #records: AuthRecords
+  readonly #authRecords: AuthRecords
   #isBuilt = false
 
   constructor(
@@ -27,16 +27,16 @@ export class GuestServices implements ServiceSource {
   ) {
     this.#catalog = catalog
     this.#store = store
-    this.#records = new AuthRecords(() => store.auth)
+    this.#authRecords = new AuthRecords(() => store.auth)
     let seenStructureVersion = catalog.structureVersion
-    const changed = (names?: ReadonlySet<string>): void => {
+    const onCatalogChange = (names?: ReadonlySet<string>): void => {
       const isStructural = names === undefined || catalog.structureVersion !== seenStructureVersion
       seenStructureVersion = catalog.structureVersion
       this.#isBuilt = true
       onChange(isStructural, names)
     }
-    signal.addEventListener('abort', catalog.listen(changed), { once: true })
-    void catalog.sync().then(() => changed())
+    signal.addEventListener('abort', catalog.listen(onCatalogChange), { once: true })
+    void catalog.sync().then(() => onCatalogChange())
   }
 
   get index(): number | undefined {
@@ -48,11 +48,11 @@ export class GuestServices implements ServiceSource {
   }
 
   instances(name: string, budget?: ReadBudget): readonly ServiceInstance[] {
-    const hasRecords = this.#mayRead(`/${name}/${META_NAME}`)
+    const mayReadRecords = this.#mayRead(`/${name}/${META_NAME}`)
     const entries = this.#mayList(name) ? (this.#catalog.service(name)?.instances ?? []) : []
     return entries
       .filter(({ value, record }) => budget?.take(value, record) !== false)
-      .flatMap(({ id, value, record }) => readInstance(name, id, value, hasRecords ? record : undefined) ?? [])
+      .flatMap(({ id, value, record }) => readInstance(name, id, value, mayReadRecords ? record : undefined) ?? [])
       .filter(isRoutable)
       .sort((one, other) => one.priority - other.priority)
   }
@@ -62,8 +62,8 @@ export class GuestServices implements ServiceSource {
     return ['', '/', `/${name}`, `/${name}/`].some((path) => this.#mayRead(path))
   }
 
-  #mayRead(below: string): boolean {
-    const key = this.#catalog.directory + below
-    return !this.#store.auth.enabled || guestMayAccess(this.#records, { key, write: false, recursive: true })
+  #mayRead(relativePath: string): boolean {
+    const key = this.#catalog.directory + relativePath
+    return !this.#store.auth.enabled || guestMayAccess(this.#authRecords, { key, write: false, recursive: true })
   }
 }

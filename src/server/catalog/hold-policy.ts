@@ -1,15 +1,15 @@
 /**
  * Decides which instances to hold, so that they stay listed although they have stopped renewing, and which to release. Pure.
  *
- * An unconfirmed instance is a last resort: it keeps its address only while its service has no confirmed instance. The leader decides this,
- * so readers need no filtering.
+ * An instance is confirmed while it renews its TTL, and unconfirmed while it is held. An unconfirmed instance is a last resort: it keeps
+ * its address only while its service has no confirmed instance. The leader decides this, so readers need no filtering.
  */
 import type { LapsedInstance, RenewalStats } from './renewals.ts'
 
-/** The minimum for a mass expiry. Fewer instances may plausibly die at the same time. */
-const LAPSED_MIN = 3
+/** The minimum number of instances that must stop renewing for a mass expiry. Fewer instances may plausibly die at the same time. */
+const MASS_EXPIRY_INSTANCES_MIN = 3
 /** The lower minimum that applies when a service has no confirmed instance left. */
-const WHOLE_SERVICE_MIN = 2
+const WHOLE_SERVICE_INSTANCES_MIN = 2
 /**
  * Once a service has a confirmed instance again, the held instances get one TTL to renew, but at most this long. Their agents retry at
  * different times, and the first instance to recover could not carry all the traffic.
@@ -23,14 +23,15 @@ export function isMassExpiry(services: readonly RenewalStats[]): boolean {
     lapsed += stats.overdue.length + stats.newlyHeld + stats.expired
     confirmed += stats.renewing
   }
-  return lapsed >= LAPSED_MIN && lapsed > confirmed
+  return lapsed >= MASS_EXPIRY_INSTANCES_MIN && lapsed > confirmed
 }
 
 /**
- * Does not wait until the last instance is overdue, since the first would expire soon after. A hold that proves unnecessary is released
- * when the instance's own TTL ends.
+ * Returns the overdue instances that should be held. It does not wait until the last instance is overdue, since the first would expire soon
+ * after. A hold that proves unnecessary is released when the instance's own TTL ends.
  *
- * @param oldestIndex The oldest index in the member list. An older address key came from a backup, and its instance may be long gone.
+ * @param isFleetExpiring Most instances of all services together have stopped renewing.
+ * @param oldestIndex The oldest store index in the member list. An older address key came from a backup, and its instance may be long gone.
  */
 export function instancesToHold(
   stats: RenewalStats,
@@ -38,26 +39,28 @@ export function instancesToHold(
   oldestIndex: number,
 ): readonly LapsedInstance[] {
   if (hasConfirmedInstance(stats)) return []
-  const { overdue, held, newlyHeld, late } = stats
+  const { overdue, held, newlyHeld, nearlyOverdue } = stats
   const isWidespread =
-    overdue.length + newlyHeld + late >= WHOLE_SERVICE_MIN || isFleetExpiring || isMassExpiry([stats])
+    overdue.length + newlyHeld + nearlyOverdue >= WHOLE_SERVICE_INSTANCES_MIN ||
+    isFleetExpiring ||
+    isMassExpiry([stats])
   // Hold a previously held instance again. Otherwise each renewal that gets through during an outage would cost the service an instance.
   // New ids do not qualify, since a crash loop would accumulate them.
-  const isCutOffAgain = ({ lease }: LapsedInstance): boolean => lease.wasHeld && held.length > 0
+  const isRepeatOutage = ({ lease }: LapsedInstance): boolean => lease.wasHeld && held.length > 0
   return overdue.filter(
-    (instance) => (isWidespread || isCutOffAgain(instance)) && instance.address.modifiedIndex > oldestIndex,
+    (instance) => (isWidespread || isRepeatOutage(instance)) && instance.address.modifiedIndex > oldestIndex,
   )
 }
 
-/** No key is removed before its own TTL has ended. */
+/** Returns the held instances to remove, now that their service has a confirmed instance. No key is removed before its own TTL has ended. */
 export function instancesToRelease(stats: RenewalStats, clockMs: number): readonly LapsedInstance[] {
   if (!hasConfirmedInstance(stats)) return []
   return stats.held.filter(
     ({ lease }) =>
-      clockMs >= lease.ownDeadlineMs && stats.confirmedForMs >= Math.min(RELEASE_GRACE_MS_MAX, lease.ttlMs),
+      clockMs >= lease.unheldDeadlineMs && stats.confirmedForMs >= Math.min(RELEASE_GRACE_MS_MAX, lease.ttlMs),
   )
 }
 
-function hasConfirmedInstance({ renewing, late, others }: RenewalStats): boolean {
-  return renewing > late || others > 0
+function hasConfirmedInstance({ renewing, nearlyOverdue, confirmedUnholdable }: RenewalStats): boolean {
+  return renewing > nearlyOverdue || confirmedUnholdable > 0
 }

@@ -14,9 +14,9 @@ import type { Node } from '../../store/tree/node.ts'
 import type { LapsedInstance } from './renewals.ts'
 
 /** The maximum number of concurrent writes. */
-const WRITES_MAX = 512
+const CONCURRENT_WRITES_MAX = 512
 /** A marker key must outlive its address key, or the instance could be held a second time. */
-const MARK_EXTRA_MS = 60_000
+const MARKER_EXTRA_TTL_MS = 60_000
 
 export interface HoldParts {
   readonly replica: Pick<Replica, 'write' | 'clockNowMs' | 'roleView' | 'store' | 'alarms'>
@@ -26,9 +26,9 @@ export interface HoldParts {
 }
 
 interface HoldChanges {
-  readonly hold: readonly LapsedInstance[]
-  readonly release: readonly LapsedInstance[]
-  readonly obsoleteMarks: readonly Node[]
+  readonly toHold: readonly LapsedInstance[]
+  readonly toRelease: readonly LapsedInstance[]
+  readonly obsoleteMarkers: readonly Node[]
 }
 
 /** Failed writes are not retried here. The next scan finds those instances again. */
@@ -40,19 +40,22 @@ export async function writeHolds(parts: HoldParts, changes: HoldChanges): Promis
     // Marker keys are written even if the store is full, since there is at most one for each instance.
     await new Promise((done) => replica.write({ ...command, by }, done, true))
   }
-  await pMap(commandsFor(parts, changes), write, { concurrency: WRITES_MAX })
+  await pMap(commandsFor(parts, changes), write, { concurrency: CONCURRENT_WRITES_MAX })
 }
 
-function* commandsFor(parts: HoldParts, { hold, release, obsoleteMarks }: HoldChanges): Generator<Command, void, void> {
-  for (const keys of hold.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs))
+function* commandsFor(
+  parts: HoldParts,
+  { toHold, toRelease, obsoleteMarkers }: HoldChanges,
+): Generator<Command, void, void> {
+  for (const keys of toHold.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs))
     yield holdCommand(parts, keys)
-  for (const keys of release) yield releaseCommand(keys)
-  for (const { key, modifiedIndex } of obsoleteMarks)
+  for (const keys of toRelease) yield releaseCommand(keys)
+  for (const { key, modifiedIndex } of obsoleteMarkers)
     yield { kind: 'compareAndDelete', path: key, prevIndex: modifiedIndex, prevValue: '' }
 }
 
 function holdCommand({ replica, clock, holdMs }: HoldParts, instance: LapsedInstance): Command {
-  const { address, markPath } = instance
+  const { address, markerPath } = instance
   const ttlOf = (ms: number): Ttl => ({ ms, expirationMs: Math.round(clock.wallMs()) + ms })
   const ttl = ttlOf(Math.round(address.deadlineMs - replica.clockNowMs()) + holdMs)
   const changes = expiringKeysOf(instance).map(({ key, modifiedIndex }): KeyCommand => {
@@ -61,10 +64,10 @@ function holdCommand({ replica, clock, holdMs }: HoldParts, instance: LapsedInst
   const until = new Date(ttl.expirationMs).toISOString().replace(/\.\d+Z$/, 'Z')
   changes.push({
     kind: 'set',
-    path: markPath,
+    path: markerPath,
     value: until,
     dir: false,
-    ttl: ttlOf(ttl.ms + MARK_EXTRA_MS),
+    ttl: ttlOf(ttl.ms + MARKER_EXTRA_TTL_MS),
     refresh: false,
   })
   return { kind: 'transaction', conditions: [], changes, note: '' }

@@ -7,7 +7,7 @@ import type { KeyRange } from '../../http/consul/key-range.ts'
 import type { KeyIndexesPort } from '../../http/consul/ports.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
-import { ownString } from '../../store/tree/path.ts'
+import { copyString } from '../../store/tree/path.ts'
 import { isChange, lastChangeOf } from './last-change.ts'
 import { RangeTable } from './range-table.ts'
 
@@ -30,11 +30,11 @@ export class KeyIndexes implements KeyIndexesPort {
   readonly #idleBytesMax: number
   readonly #table = new RangeTable<TrackedRange>()
   /** The ranges without a listener, oldest first. */
-  readonly #idle = new Set<TrackedRange>()
+  readonly #idleRanges = new Set<TrackedRange>()
   #idleBytes = 0
   readonly #listeners = new Set<() => void>()
   /** Listeners are called in a later event loop iteration, so that a write never waits for them. */
-  readonly #toWake = new Set<ReadonlySet<() => void>>()
+  readonly #listenersToWake = new Set<ReadonlySet<() => void>>()
   /**
    * The last index of each directory that changed in this event loop iteration. One log entry can remove the same directory thousands of
    * times.
@@ -80,18 +80,18 @@ export class KeyIndexes implements KeyIndexesPort {
     this.#applyDirectoryChanges()
     let tracked = this.#table.find(range)
     if (tracked === undefined) {
-      tracked = { path: ownString(range.path), isPrefix: range.isPrefix, index: undefined, listeners: new Set() }
+      tracked = { path: copyString(range.path), isPrefix: range.isPrefix, index: undefined, listeners: new Set() }
       this.#table.add(tracked)
     }
-    if (this.#idle.delete(tracked)) this.#idleBytes -= bytesOf(tracked)
+    if (this.#idleRanges.delete(tracked)) this.#idleBytes -= bytesOf(tracked)
     return tracked
   }
 
   #release(tracked: TrackedRange): void {
     if (tracked.listeners.size > 0) return
-    this.#idle.add(tracked)
+    this.#idleRanges.add(tracked)
     this.#idleBytes += bytesOf(tracked)
-    for (const oldest of this.#idle) {
+    for (const oldest of this.#idleRanges) {
       if (this.#idleBytes <= this.#idleBytesMax) return
       this.#table.delete(this.#acquire(oldest))
     }
@@ -119,14 +119,14 @@ export class KeyIndexes implements KeyIndexesPort {
 
   #wakeSoon(listeners: ReadonlySet<() => void>): void {
     if (listeners.size === 0) return
-    if (this.#toWake.size === 0) setImmediate(() => this.#wake())
-    this.#toWake.add(listeners)
+    if (this.#listenersToWake.size === 0) setImmediate(() => this.#wake())
+    this.#listenersToWake.add(listeners)
   }
 
   #wake(): void {
     // A listener on several ranges is called only once.
-    const listeners = new Set([...this.#toWake].flatMap((each) => [...each]))
-    this.#toWake.clear()
+    const listeners = new Set([...this.#listenersToWake].flatMap((each) => [...each]))
+    this.#listenersToWake.clear()
     for (const listener of listeners) listener()
   }
 }

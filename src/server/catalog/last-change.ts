@@ -11,7 +11,7 @@ import type { StateMachine } from '../../store/state-machine.ts'
 import { parentPath, ROOT } from '../../store/tree/path.ts'
 
 /** For a range with more nodes, only the history is used. */
-const VISITED_MAX = 10_000
+const VISITED_NODES_MAX = 10_000
 const UNKNOWN = Number.POSITIVE_INFINITY
 
 /** False for a new directory, and for a key that is rewritten with the same value. */
@@ -25,7 +25,7 @@ export function isChange(event: Event): boolean {
  */
 export function lastChangeOf(store: StateMachine, range: KeyRange): number {
   const { history } = store
-  const latest = latestInTree(store, range)
+  const latest = latestIndexInTree(store, range)
   const first = history.positionOf(0)
   for (let at = history.positionOf(latest + 1) - 1; at >= first; at -= 1) {
     const event = history.at(at) as Event
@@ -35,14 +35,14 @@ export function lastChangeOf(store: StateMachine, range: KeyRange): number {
   return Math.min(latest, history.memoryFrom - 1)
 }
 
-function latestInTree({ tree, members }: StateMachine, range: KeyRange): number {
+function latestIndexInTree({ tree, members }: StateMachine, range: KeyRange): number {
   // Before the feature level was raised, directories did not record removals.
-  let latest = Math.max(levelRaisedAt(tree), afterLastRestore(members), lastRemovalNear(tree, range))
+  let latest = Math.max(levelRaisedAt(tree), indexAfterLastRestore(members), lastRemovalIndexBound(tree, range))
   let visited = 0
   for (const top of topLevelNodes(tree, range)) {
     for (const { modifiedIndex } of subtreeOf(top, range)) {
       visited += 1
-      if (latest === UNKNOWN || visited > VISITED_MAX) return UNKNOWN
+      if (latest === UNKNOWN || visited > VISITED_NODES_MAX) return UNKNOWN
       latest = Math.max(latest, modifiedIndex)
     }
   }
@@ -53,7 +53,7 @@ function latestInTree({ tree, members }: StateMachine, range: KeyRange): number 
  * Returns an index that is later than the last restore. A restore brings back older values with their older indexes, and makes the store
  * index jump. Restored members publish their names only once they run, so every name was written after that jump.
  */
-function afterLastRestore(members: StateMachine['members']): number {
+function indexAfterLastRestore(members: StateMachine['members']): number {
   return Math.min(
     UNKNOWN,
     ...members.list().map(({ id, name }) => (name === '' ? UNKNOWN : members.modifiedIndexOf(id))),
@@ -61,7 +61,7 @@ function afterLastRestore(members: StateMachine['members']): number {
 }
 
 /** A removal updates the modified index of the nearest remaining ancestor, except for the root. */
-function lastRemovalNear(tree: StateMachine['tree'], { path, isPrefix }: KeyRange): number {
+function lastRemovalIndexBound(tree: StateMachine['tree'], { path, isPrefix }: KeyRange): number {
   let nearest = UNKNOWN
   let node = nodeAt(tree, ROOT)
   for (const name of (isPrefix ? parentPath(path) : path).slice(1).split('/')) {

@@ -1,35 +1,36 @@
 /**
- * Tracks the TTL of one address key across scans: whether its renewal is late or overdue, and whether the key may be a lock.
+ * Tracks the TTL of one instance's address key across scans: whether its renewal is overdue or nearly so, and whether the key may be a
+ * lock.
  *
  * A renewal emits no event, and a key does not record its renewal interval, so the interval is inferred from how the deadline moves. All
- * times are on the replicated clock.
+ * times are on the replicated clock. A hold is an extension of the TTL by the leader, which keeps an instance listed during a mass expiry.
  */
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { EventHistory } from '../../store/events/history.ts'
 import type { Node } from '../../store/tree/node.ts'
 
 /** An instance is overdue after this many renewal intervals without a renewal. */
-const INTERVALS_MAX = 1.5
-/** An instance is late after this fraction of the time until it is overdue. */
-const LATE_FRACTION = 3 / 4
+const OVERDUE_AFTER_INTERVALS = 1.5
+/** An instance is nearly overdue after this fraction of the time until it is overdue. */
+const NEARLY_OVERDUE_FRACTION = 3 / 4
 /** muster's agents renew at least this many times per TTL. */
 const RENEWALS_PER_TTL = 3
 /** While the renewal interval is unknown, an instance is overdue during this last fraction of its TTL. */
 const DEFAULT_MARGIN_FRACTION = 1 / 6
 
 export class Lease {
-  /** The instance's record was written by one of muster's agents. */
+  /** The instance's record (the key with its metadata) was written by one of muster's agents. */
   readonly isFromAgent: boolean
   ttlMs: number
   /** When the key expires, including any hold. */
   deadlineMs = 0
   /** When the key would expire without the hold. 0 if it was already held at this member's first scan. */
-  ownDeadlineMs = 0
+  unheldDeadlineMs = 0
   isHeld = false
   /** This member has seen the instance held, now or earlier. */
   wasHeld = false
   /** The number of the last scan that found the key. */
-  lastScan = 0
+  lastScanNumber = 0
   /** The instance is overdue when less than this remains of its TTL. */
   marginMs: number
   /** `record` if the instance has a record. Otherwise the action that created its key, if known. */
@@ -60,13 +61,13 @@ export class Lease {
    * Records that unobserved renewals have moved the deadline to `deadlineMs` or later. TTL and interval cannot be inferred from the next
    * deadline.
    */
-  skipTo(deadlineMs: number): void {
-    this.ownDeadlineMs = Math.max(this.ownDeadlineMs, deadlineMs)
+  recordUnobservedRenewals(deadlineMs: number): void {
+    this.unheldDeadlineMs = Math.max(this.unheldDeadlineMs, deadlineMs)
     this.#wasSeenLastScan = false
   }
 
-  isLate(clockMs: number): boolean {
-    return this.deadlineMs - clockMs < this.ttlMs - LATE_FRACTION * (this.ttlMs - this.marginMs)
+  isNearlyOverdue(clockMs: number): boolean {
+    return this.deadlineMs - clockMs < this.ttlMs - NEARLY_OVERDUE_FRACTION * (this.ttlMs - this.marginMs)
   }
 
   isOverdue(clockMs: number): boolean {
@@ -85,7 +86,7 @@ export class Lease {
     this.#wasSeenLastScan = true
     this.isHeld = isHeld
     if (isHeld) this.wasHeld = true
-    else this.ownDeadlineMs = deadlineMs
+    else this.unheldDeadlineMs = deadlineMs
     if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#detectOrigin(createdIndex, history)
     this.#createdIndex = createdIndex
   }
@@ -105,5 +106,5 @@ export class Lease {
 /** For an instance that renews late in its TTL, the margin is half of the TTL that remains at its usual renewal. */
 function marginOf(ttlMs: number, seenIntervalMs: number): number {
   const intervalMs = Math.max(seenIntervalMs, ttlMs / RENEWALS_PER_TTL)
-  return Math.max(ttlMs - INTERVALS_MAX * intervalMs, (ttlMs - intervalMs) / 2)
+  return Math.max(ttlMs - OVERDUE_AFTER_INTERVALS * intervalMs, (ttlMs - intervalMs) / 2)
 }

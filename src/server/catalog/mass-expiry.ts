@@ -1,9 +1,9 @@
 /**
- * Detects when most instances of a service, or of the whole fleet, stop renewing. The cause is more often a broken connection to the
- * cluster than that many failures.
+ * Detects when most instances of a service, or of all services (the fleet), stop renewing. The cause is more often a broken connection to
+ * the cluster than that many failures.
  *
  * Every member scans all services and reports to the operator, so a new leader can continue at once. `renewals.ts` scans one service,
- * `hold-policy.ts` decides which instances stay listed, and `holds.ts` writes that decision.
+ * `hold-policy.ts` decides which instances are held (stay listed as unconfirmed), and `holds.ts` writes that decision.
  */
 
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
@@ -18,13 +18,13 @@ import type { HoldParts } from './holds.ts'
 import { writeHolds } from './holds.ts'
 import type { RenewalStats } from './renewals.ts'
 import { RenewalTracker } from './renewals.ts'
-import { SERVICES, servicesBelow } from './service-keys.ts'
+import { SERVICES_DIRECTORY, servicesBelow } from './service-keys.ts'
 
 /** The delay between scans. A large fleet is scanned less often, which keeps the cost at 2% of a core until the delay reaches `max`. */
 const SCAN_DELAY_MS = { min: 250, max: 3_000, perBusyMs: 50, perInstance: 1 / 20 } as const
 /** The number of scans between an instance becoming overdue and its expiry. A short TTL needs them even in a large fleet. */
-const SCANS_PER_MARGIN = 4
-const SLICE_MS = 2
+const SCANS_WHILE_OVERDUE = 4
+const TIME_SLICE_MS = 2
 /** How long a service that has lost its instances is reported, unless they come back. */
 const REPORT_DURATION_MS = 15 * 60_000
 /** Tracking a service takes as much memory as tracking this many instances. */
@@ -83,32 +83,33 @@ export class MassExpiryMonitor {
     let leasesLeft = this.#parts.leasesMax
     let busyMs = 0
     let sliceFromMs = performance.now()
-    for (const directory of servicesIn(replica.store.tree.find(SERVICES))) {
+    for (const directory of servicesIn(replica.store.tree.find(SERVICES_DIRECTORY))) {
       const before = this.#services.get(directory.key)
       const renewals = before?.renewals ?? new RenewalTracker()
       const stats = renewals.scan(directory, this.#clockMs(), replica.store.history, leasesLeft)
-      const shouldTrack = !renewals.isIdle || before?.stage !== undefined || stats?.obsoleteMarks.length !== 0
+      const shouldTrack = !renewals.isIdle || before?.stage !== undefined || stats?.obsoleteMarkers.length !== 0
       if (stats === undefined) this.#parts.onIncomplete()
       else if (shouldTrack) {
         services.set(directory.key, before?.stats === stats ? before : { ...before, renewals, stats })
         leasesLeft -= renewals.size + LEASES_PER_SERVICE
       }
-      if (performance.now() - sliceFromMs < SLICE_MS) continue
+      if (performance.now() - sliceFromMs < TIME_SLICE_MS) continue
       busyMs += performance.now() - sliceFromMs
       await yieldToEventLoop()
       sliceFromMs = performance.now()
     }
     this.#services = services
-    const all = [...services.values()].map(({ stats }) => stats)
-    const isFleetExpiring = isMassExpiry(all)
+    const allStats = [...services.values()].map(({ stats }) => stats)
+    const isFleetExpiring = isMassExpiry(allStats)
     for (const [path, watched] of services) this.#updateStage(path, watched, isFleetExpiring)
-    this.#updateAlarm(all)
+    this.#updateAlarm(allStats)
     if (replica.roleView.role === 'leader' && replica.store.level >= FeatureLevel.transactions) {
-      const { oldestIndex } = replica.store.members
+      const { oldestMemberIndex } = replica.store.members
       await writeHolds(this.#parts, {
-        hold: holdMs === 0 ? [] : all.flatMap((stats) => instancesToHold(stats, isFleetExpiring, oldestIndex)),
-        release: all.flatMap((stats) => instancesToRelease(stats, this.#clockMs())),
-        obsoleteMarks: all.flatMap(({ obsoleteMarks }) => obsoleteMarks),
+        toHold:
+          holdMs === 0 ? [] : allStats.flatMap((stats) => instancesToHold(stats, isFleetExpiring, oldestMemberIndex)),
+        toRelease: allStats.flatMap((stats) => instancesToRelease(stats, this.#clockMs())),
+        obsoleteMarkers: allStats.flatMap(({ obsoleteMarkers }) => obsoleteMarkers),
       })
     }
     return busyMs
@@ -125,14 +126,19 @@ export class MassExpiryMonitor {
     const { renewing, overdue, held, expired, holdsExpired } = watched.stats
     const unconfirmed = held.length
     const listed = renewing + overdue.length + unconfirmed
-    const isMass = isMassExpiry([watched.stats]) || (isFleetExpiring && overdue.length + expired > renewing)
+    const isServiceExpiring = isMassExpiry([watched.stats]) || (isFleetExpiring && overdue.length + expired > renewing)
     const nowMs = this.#clockMs()
-    if ((isMass && expired > 0) || holdsExpired > 0)
+    if ((isServiceExpiring && expired > 0) || holdsExpired > 0)
       watched.loss ??= { size: listed + expired + holdsExpired, atMs: nowMs }
     const { loss } = watched
-    if (!isMass && loss !== undefined && (2 * renewing > loss.size || nowMs - loss.atMs > REPORT_DURATION_MS))
+    if (
+      !isServiceExpiring &&
+      loss !== undefined &&
+      (2 * renewing > loss.size || nowMs - loss.atMs > REPORT_DURATION_MS)
+    )
       watched.loss = undefined
-    const stage = unconfirmed > 0 ? 'held' : watched.loss !== undefined ? 'expired' : isMass ? 'overdue' : undefined
+    const stage =
+      unconfirmed > 0 ? 'held' : watched.loss !== undefined ? 'expired' : isServiceExpiring ? 'overdue' : undefined
     if (stage === watched.stage) return
     watched.stage = stage
     const fields = { service: nameOf(path), listed, overdue: overdue.length, unconfirmed, expired }
@@ -140,12 +146,12 @@ export class MassExpiryMonitor {
     else this.#parts.log.warn(fields, STAGE_MESSAGES[stage])
   }
 
-  #updateAlarm(all: readonly RenewalStats[]): void {
+  #updateAlarm(allStats: readonly RenewalStats[]): void {
     const { alarms } = this.#parts.replica
     const affected = [...this.#services].filter(([, { stage }]) => stage !== undefined)
     this.totals = {
-      overdue: all.reduce((sum, { overdue }) => sum + overdue.length, 0),
-      unconfirmed: all.reduce((sum, { held }) => sum + held.length, 0),
+      overdue: allStats.reduce((sum, { overdue }) => sum + overdue.length, 0),
+      unconfirmed: allStats.reduce((sum, { held }) => sum + held.length, 0),
       services: affected.length,
     }
     const messages = Object.entries(STAGE_MESSAGES).flatMap(([stage, message]) => {
@@ -165,8 +171,8 @@ export class MassExpiryMonitor {
       .filter(isPublic)
       .slice(0, NAMED_SERVICES_MAX)
       .map((path) => `"${nameOf(path)}"`)
-    const others = paths.length - names.length
-    if (others > 0) names.push(`${others} ${others === 1 ? 'service' : 'services'} named in the log`)
+    const unnamedCount = paths.length - names.length
+    if (unnamedCount > 0) names.push(`${unnamedCount} ${unnamedCount === 1 ? 'service' : 'services'} named in the log`)
     return names.join(', ')
   }
 }
@@ -178,22 +184,22 @@ function scanDelayMs(services: readonly WatchedService[], busyMs: number): numbe
     renewing += stats.renewing
     marginMs = Math.min(marginMs, stats.shortestMarginMs)
   }
-  const bySizeMs = Math.min(renewing * SCAN_DELAY_MS.perInstance, marginMs / SCANS_PER_MARGIN)
+  const bySizeMs = Math.min(renewing * SCAN_DELAY_MS.perInstance, marginMs / SCANS_WHILE_OVERDUE)
   return Math.min(SCAN_DELAY_MS.max, Math.max(SCAN_DELAY_MS.min, busyMs * SCAN_DELAY_MS.perBusyMs, bySizeMs))
 }
 
 function nameOf(path: string): string {
-  return path.slice(SERVICES.length + 1)
+  return path.slice(SERVICES_DIRECTORY.length + 1)
 }
 
 function* servicesIn(directory: Node | undefined): Generator<Node, void, void> {
-  // Not by recursion: each service would pass through a generator for every level above it.
-  const found = [directory]
-  for (const parent of found) {
+  // Iterate instead of recursing, or each service would pass through a generator for every level above it.
+  const directories = [directory]
+  for (const parent of directories) {
     for (const name of servicesBelow('', parent)) {
       const service = parent?.children?.get(name) as Node
       yield service
-      found.push(service)
+      directories.push(service)
     }
   }
 }

@@ -16,35 +16,35 @@ import {
   idsIn,
   type LastChanges,
   lastChangesIn,
-  SERVICES,
+  SERVICES_DIRECTORY,
   servicesBelow,
   targetOf,
 } from './service-keys.ts'
 
 /** The longest the catalog blocks the event loop at a time. */
-const SLICE_MS = 2
+const TIME_SLICE_MS = 2
 /** The catalog is dropped after one to two such periods without queries or listeners. */
 const IDLE_MS = 10 * 60_000
 
 /** Values up to this length are not worth deduplicating. */
-const COPIED_CHARS_MAX = 32
+const DEDUPLICATE_ABOVE_CHARS = 32
 
 /** The parts of one service that must be read again. Bounded by the keys that the store has, or had a moment ago. */
 interface DirtyService {
   readonly ids: Set<string>
   /** The whole service must be read again. */
-  isWhole: boolean
+  needsFullRead: boolean
   /** The index of the last event. */
   index: number
   /**
    * There was more than one event. Even if they cancel out, a client may have seen the state between them on another member, and must not
    * be left waiting with that state.
    */
-  isRepeated: boolean
+  hasMultipleEvents: boolean
 }
 
 export class MemberCatalog implements CatalogPort {
-  readonly directory = SERVICES
+  readonly directory = SERVICES_DIRECTORY
   /** Incremented whenever a service may have been added or removed. */
   structureVersion = 0
   readonly #store: StateMachine
@@ -56,7 +56,7 @@ export class MemberCatalog implements CatalogPort {
    * Generators that mark many services dirty, one step at a time. Each belongs to an entry of `#dirty`, and finishes before that entry is
    * published.
    */
-  readonly #sweeps: Generator<void, void, void>[] = []
+  readonly #bulkMarkers: Generator<void, void, void>[] = []
   readonly #listeners = new Set<CatalogListener>()
   /** The services changed since the listeners were last notified. Undefined if anything may have changed. */
   #changed: Set<string> | undefined = new Set()
@@ -65,7 +65,7 @@ export class MemberCatalog implements CatalogPort {
   #refresh: PromiseWithResolvers<void> | undefined
   #index = 0
   /** The index reported for services that do not exist. */
-  #missingIndex = 0
+  #missingServiceIndex = 0
   #version = 0
   #idleTimer: NodeJS.Timeout | undefined
   #wasQueried = false
@@ -108,7 +108,7 @@ export class MemberCatalog implements CatalogPort {
   }
 
   indexOf(name: string): number {
-    return this.#services.get(name)?.index ?? this.#missingIndex
+    return this.#services.get(name)?.index ?? this.#missingServiceIndex
   }
 
   service(name: string): ServiceEntry | undefined {
@@ -136,7 +136,7 @@ export class MemberCatalog implements CatalogPort {
     this.#store.observers.delete(this.#observer)
     this.#services.clear()
     this.#dirty.clear()
-    this.#sweeps.length = 0
+    this.#bulkMarkers.length = 0
     this.#budget = { ...this.#initialBudget }
   }
 
@@ -149,10 +149,10 @@ export class MemberCatalog implements CatalogPort {
     const lastChanges = lastChangesIn(this.#store.history)
     this.#lastChanges = lastChanges
     this.#changed = undefined
-    this.#missingIndex = Math.max(this.#missingIndex, lastChanges.floor)
-    this.#index = Math.max(this.#index, lastChanges.floor)
-    this.#markDirty('', undefined, lastChanges.floor)
-    this.#sweeps.push(this.#markAllDirty(lastChanges.floor))
+    this.#missingServiceIndex = Math.max(this.#missingServiceIndex, lastChanges.floorIndex)
+    this.#index = Math.max(this.#index, lastChanges.floorIndex)
+    this.#markDirty('', undefined, lastChanges.floorIndex)
+    this.#bulkMarkers.push(this.#markAllDirty(lastChanges.floorIndex))
   }
 
   *#markAllDirty(index: number): Generator<void, void, void> {
@@ -161,9 +161,9 @@ export class MemberCatalog implements CatalogPort {
 
   #onEvent(event: Event, removed: Node | undefined): void {
     const target = targetOf(event)
-    if (target === undefined) return this.#relink(event)
+    if (target === undefined) return this.#deduplicateValue(event)
     this.#markDirty(target.name, target.id, event.index)
-    if (removed?.children?.directories !== undefined) this.#sweeps.push(this.#markDirtyBelow(removed, event.index))
+    if (removed?.children?.directories !== undefined) this.#bulkMarkers.push(this.#markDirtyBelow(removed, event.index))
   }
 
   *#markDirtyBelow(removed: Node, index: number): Generator<void, void, void> {
@@ -172,28 +172,31 @@ export class MemberCatalog implements CatalogPort {
     for (const directory of removedDirectories) {
       for (const child of servicesBelow('', directory)) {
         const below = directory.children?.get(child) as Node
-        this.#markDirty(below.key.slice(SERVICES.length + 1), undefined, index)
+        this.#markDirty(below.key.slice(SERVICES_DIRECTORY.length + 1), undefined, index)
         removedDirectories.push(below)
         yield
       }
     }
   }
 
-  /** A heartbeat replaces a string in the tree with an equal one. Switch to the new string, so that the old copy can be freed. */
-  #relink(event: Event): void {
-    const heartbeat = (event.node.value?.length ?? 0) > COPIED_CHARS_MAX ? heartbeatTargetOf(event) : undefined
+  /**
+   * A heartbeat rewrites a key, and so replaces a string in the tree with an equal one. Switch to the new string, so that the old copy can
+   * be freed.
+   */
+  #deduplicateValue(event: Event): void {
+    const heartbeat = (event.node.value?.length ?? 0) > DEDUPLICATE_ABOVE_CHARS ? heartbeatTargetOf(event) : undefined
     if (heartbeat?.id !== undefined)
-      this.#services.get(heartbeat.name)?.relink(heartbeat.id, event.node.value as string)
+      this.#services.get(heartbeat.name)?.deduplicateString(heartbeat.id, event.node.value as string)
   }
 
   #markDirty(name: string, id: string | undefined, index: number): void {
     let dirty = this.#dirty.get(name)
     if (dirty === undefined) {
-      dirty = { ids: new Set(), isWhole: false, index, isRepeated: false }
+      dirty = { ids: new Set(), needsFullRead: false, index, hasMultipleEvents: false }
       this.#dirty.set(name, dirty)
-    } else dirty.isRepeated = true
+    } else dirty.hasMultipleEvents = true
     dirty.index = Math.max(dirty.index, index)
-    if (id === undefined) dirty.isWhole = true
+    if (id === undefined) dirty.needsFullRead = true
     else dirty.ids.add(id)
     this.#scheduleRefresh()
   }
@@ -204,7 +207,7 @@ export class MemberCatalog implements CatalogPort {
     this.#refresh = refresh
     const steps = this.#refreshSteps()
     const slice = (): void => {
-      const endMs = performance.now() + SLICE_MS
+      const endMs = performance.now() + TIME_SLICE_MS
       while (!steps.next().done) {
         if (performance.now() >= endMs) return void setImmediate(slice)
       }
@@ -218,11 +221,11 @@ export class MemberCatalog implements CatalogPort {
   *#refreshSteps(): Generator<void, void, void> {
     // The map grows during iteration.
     for (const [name, dirty] of this.#dirty) {
-      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingIndex, this.#budget)
+      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingServiceIndex, this.#budget)
       let hasChanged = false
-      while (dirty.isWhole || dirty.ids.size > 0 || this.#sweeps.length > 0) {
-        for (const sweep of this.#sweeps.splice(0)) yield* sweep
-        if (dirty.isWhole) yield* this.#expandToIds(service, dirty)
+      while (dirty.needsFullRead || dirty.ids.size > 0 || this.#bulkMarkers.length > 0) {
+        for (const bulkMarker of this.#bulkMarkers.splice(0)) yield* bulkMarker
+        if (dirty.needsFullRead) yield* this.#expandToIds(service, dirty)
         for (const id of dirty.ids) {
           dirty.ids.delete(id)
           if (service.update(id, this.#directoryOf(name))) hasChanged = true
@@ -235,15 +238,15 @@ export class MemberCatalog implements CatalogPort {
     this.#lastChanges = undefined
   }
 
-  /** Expands `isWhole` into instance ids. While the whole tree is being read, this also discovers nested services. */
+  /** Expands `needsFullRead` into instance ids. While the whole tree is being read, this also discovers nested services. */
   *#expandToIds(service: ServiceEntry, dirty: DirtyService): Generator<void, void, void> {
-    dirty.isWhole = false
+    dirty.needsFullRead = false
     const { name } = service
     const directory = this.#directoryOf(name)
-    const floor = this.#lastChanges?.floor
-    if (floor !== undefined) {
+    const floorIndex = this.#lastChanges?.floorIndex
+    if (floorIndex !== undefined) {
       for (const below of servicesBelow(name, directory)) {
-        this.#markDirty(below, undefined, floor)
+        this.#markDirty(below, undefined, floorIndex)
         yield
       }
     }
@@ -262,13 +265,13 @@ export class MemberCatalog implements CatalogPort {
     const exists = directory !== undefined
     service.directory = directory
     const isNew = !this.#services.has(name)
-    if (hasChanged || dirty.isRepeated || this.#lastChanges !== undefined)
+    if (hasChanged || dirty.hasMultipleEvents || this.#lastChanges !== undefined)
       service.index = Math.max(service.index, index)
     else if (exists !== isNew) return
     if (exists) this.#services.set(name, service)
     else {
       this.#services.delete(name)
-      this.#missingIndex = Math.max(this.#missingIndex, service.index)
+      this.#missingServiceIndex = Math.max(this.#missingServiceIndex, service.index)
     }
     // Whether a directory with nested services is itself a service depends on its instances.
     if (isNew || !exists || !servicesBelow('', directory).next().done) this.structureVersion += 1
@@ -285,7 +288,7 @@ export class MemberCatalog implements CatalogPort {
   }
 
   #directoryOf(name: string): Node | undefined {
-    const node = this.#store.tree.find(name === '' ? SERVICES : `${SERVICES}/${name}`)
+    const node = this.#store.tree.find(name === '' ? SERVICES_DIRECTORY : `${SERVICES_DIRECTORY}/${name}`)
     return node?.dir === true ? node : undefined
   }
 }

@@ -9,11 +9,11 @@ const ITERATION_CHARS_MAX = 1024 * 1024
  */
 const PAUSE_MS = 5
 /** The maximum number of queued queries. Further queries get the fallback result. */
-const WAITING_MAX = 1_000
+const QUEUED_QUERIES_MAX = 1_000
 
 export class ReadThrottle {
   readonly #onBudgetExhausted: () => void
-  readonly #waiting: (() => void)[] = []
+  readonly #queue: (() => void)[] = []
   #iterationChars = 0
   #isIterationOpen = false
 
@@ -22,12 +22,12 @@ export class ReadThrottle {
     this.#onBudgetExhausted = onBudgetExhausted
   }
 
-  /** @returns `fallback` if the queue is full. */
-  take<T>(work: (budget: ReadBudget) => T | Promise<T>, fallback: T): T | Promise<T> {
-    if (this.#iterationChars < ITERATION_CHARS_MAX && this.#waiting.length === 0) return this.#run(work)
-    if (this.#waiting.length >= WAITING_MAX) return fallback
+  /** Runs `work` now, or queues it for a later iteration. @returns its result, or `fallback` if the queue is full. */
+  schedule<T>(work: (budget: ReadBudget) => T | Promise<T>, fallback: T): T | Promise<T> {
+    if (this.#iterationChars < ITERATION_CHARS_MAX && this.#queue.length === 0) return this.#run(work)
+    if (this.#queue.length >= QUEUED_QUERIES_MAX) return fallback
     return new Promise((done, fail) =>
-      this.#waiting.push(() => {
+      this.#queue.push(() => {
         try {
           done(this.#run(work))
         } catch (error) {
@@ -43,7 +43,7 @@ export class ReadThrottle {
     const budget = new ReadBudget()
     const result = work(budget)
     this.#iterationChars += budget.usedChars
-    if (budget.isSpent) this.#onBudgetExhausted()
+    if (budget.isExhausted) this.#onBudgetExhausted()
     return result
   }
 
@@ -55,6 +55,6 @@ export class ReadThrottle {
   #beginIteration(): void {
     this.#isIterationOpen = false
     this.#iterationChars = 0
-    while (this.#iterationChars < ITERATION_CHARS_MAX && this.#waiting.length > 0) this.#waiting.shift()?.()
+    while (this.#iterationChars < ITERATION_CHARS_MAX && this.#queue.length > 0) this.#queue.shift()?.()
   }
 }

@@ -18,7 +18,7 @@ const INSTANCES_MAX = 100_000
 
 /** The memory budget shared by all services. */
 export interface CatalogBudget {
-  /** For the tables of tags, and for records that the tree no longer has. */
+  /** The bytes left for the tables of tags, and for records that the tree no longer has. */
   spareBytes: number
   readonly onIncomplete: (view: DerivedView) => void
 }
@@ -99,11 +99,14 @@ export class ServiceEntry implements ListedService {
     return this.#byId.keys()
   }
 
-  /** Rereads one instance from the service's directory. @returns whether readers see a difference. */
+  /**
+   * Rereads one instance from the service's directory: its address key, its record, and the mark that it is unconfirmed (kept listed
+   * without renewing). @returns whether readers see a difference.
+   */
   update(id: string, directory: Node | undefined): boolean {
-    const address = fileOf(directory?.children?.get(id))
+    const address = leafOf(directory?.children?.get(id))
     const records = directory?.children?.get(META_NAME)?.children
-    const record = fileOf(records?.get(id))
+    const record = leafOf(records?.get(id))
     const mark = records?.get(id + UNCONFIRMED_SUFFIX)?.value
     const before = this.#byId.get(id)
     const unchanged = (): false => {
@@ -115,8 +118,8 @@ export class ServiceEntry implements ListedService {
     }
     if (before?.value === address?.value && before?.record === record?.value && before?.mark === mark)
       return unchanged()
-    const found = readInstance(this.name, id, address?.value, record?.value)
-    const instance = found !== undefined && isHost(found.host) ? withUnconfirmedMark(found, mark) : undefined
+    const parsed = readInstance(this.name, id, address?.value, record?.value)
+    const instance = parsed !== undefined && isHost(parsed.host) ? withUnconfirmedMark(parsed, mark) : undefined
     const old = before?.read()
     if (old === instance || (old !== undefined && JSON.stringify(old) === JSON.stringify(instance))) return unchanged()
     // A recovering instance updates its record before it writes its address key. Prometheus would drop it for a while if it were missing in
@@ -140,7 +143,7 @@ export class ServiceEntry implements ListedService {
   }
 
   /** Replaces an equal string with `text`, so that the catalog and the tree share one copy. */
-  relink(id: string, text: string): void {
+  deduplicateString(id: string, text: string): void {
     const entry = this.#byId.get(id)
     if (entry?.value === text) entry.value = text
     else if (entry?.record === text) entry.record = text
@@ -161,16 +164,16 @@ export class ServiceEntry implements ListedService {
     entry.retainedBytes = 0
   }
 
-  #count({ status, tags }: ServiceInstance, step: 1 | -1): void {
-    this.counts[status] += step
+  #count({ status, tags }: ServiceInstance, delta: 1 | -1): void {
+    this.counts[status] += delta
     if (this.#tags === 'tooMany' || tags.length === 0) return
     this.#tags ??= new Map()
     const bytesBefore = this.#tagBytes
     for (const tag of tags) {
       const before = this.#tags.get(tag) ?? 0
-      if (before + step === 0) this.#tags.delete(tag)
-      else this.#tags.set(tag, before + step)
-      if (before === 0 || before + step === 0) this.#tagBytes += step * tagBytes(tag)
+      if (before + delta === 0) this.#tags.delete(tag)
+      else this.#tags.set(tag, before + delta)
+      if (before === 0 || before + delta === 0) this.#tagBytes += delta * tagBytes(tag)
     }
     this.#budget.spareBytes -= this.#tagBytes - bytesBefore
     if (this.#budget.spareBytes >= 0) return
@@ -180,6 +183,6 @@ export class ServiceEntry implements ListedService {
   }
 }
 
-function fileOf(node: Node | undefined): Node | undefined {
+function leafOf(node: Node | undefined): Node | undefined {
   return node?.dir === true ? undefined : node
 }

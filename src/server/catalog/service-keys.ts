@@ -8,8 +8,8 @@ import { isHiddenName } from '../../store/tree/children.ts'
 import type { Node } from '../../store/tree/node.ts'
 
 /** The directory that holds all services. */
-export const SERVICES = '/services'
-const SERVICES_PREFIX = `${SERVICES}/`
+export const SERVICES_DIRECTORY = '/services'
+const SERVICES_PREFIX = `${SERVICES_DIRECTORY}/`
 const RECORDS_SUFFIX = `/${META_NAME}`
 
 export interface CatalogTarget {
@@ -20,13 +20,13 @@ export interface CatalogTarget {
 }
 
 /**
- * Returns undefined if the event changes no service. Rewriting a key with the same value counts as a heartbeat, since the old registrator
- * has no other kind.
+ * Returns the service and instance that an event changes, or undefined if it changes none. Rewriting a key with the same value counts as a
+ * heartbeat, since the old registrator (gliderlabs/registrator) sends its heartbeats that way.
  */
 export function targetOf(event: Event): CatalogTarget | undefined {
   const { key } = event.node
   if (!key.startsWith(SERVICES_PREFIX))
-    return key === SERVICES && isRemoval(event) ? { name: '', id: undefined } : undefined
+    return key === SERVICES_DIRECTORY && isRemoval(event) ? { name: '', id: undefined } : undefined
   return isHeartbeat(event) ? undefined : targetOfNode(event.node)
 }
 
@@ -45,8 +45,8 @@ function targetOfNode({ key, dir }: Event['node']): CatalogTarget | undefined {
   const name = (directory.endsWith(RECORDS_SUFFIX) ? directory.slice(0, -RECORDS_SUFFIX.length) : directory).slice(
     SERVICES_PREFIX.length,
   )
-  const isMark = directory.endsWith(RECORDS_SUFFIX) && key.endsWith(UNCONFIRMED_SUFFIX)
-  const id = dir ? undefined : key.slice(slash + 1, isMark ? -UNCONFIRMED_SUFFIX.length : undefined)
+  const isHoldMarker = directory.endsWith(RECORDS_SUFFIX) && key.endsWith(UNCONFIRMED_SUFFIX)
+  const id = dir ? undefined : key.slice(slash + 1, isHoldMarker ? -UNCONFIRMED_SUFFIX.length : undefined)
   if (name === '' || isHiddenName(name) || name.includes('/_') || isHiddenName(id ?? '')) return undefined
   return { name, id }
 }
@@ -69,7 +69,7 @@ export function* idsIn(directory: Node | undefined): Generator<string, void, voi
 export interface LastChanges {
   readonly byName: ReadonlyMap<string, number>
   /** Applies to every service, unless `byName` has a later index. */
-  readonly floor: number
+  readonly floorIndex: number
 }
 
 /**
@@ -79,12 +79,12 @@ export interface LastChanges {
 export function lastChangesIn(history: EventHistory): LastChanges {
   const byName = new Map<string, number>()
   // Consul clients treat index 0 as "do not wait".
-  let floor = Math.max(1, history.memoryFrom - 1)
+  let floorIndex = Math.max(1, history.memoryFrom - 1)
   for (const event of history.inMemory()) {
     const target = targetOf(event)
     if (target === undefined) continue
-    if (target.id === undefined && isRemoval(event)) floor = event.index
+    if (target.id === undefined && isRemoval(event)) floorIndex = event.index
     else byName.set(target.name, event.index)
   }
-  return { byName, floor }
+  return { byName, floorIndex }
 }

@@ -15,7 +15,7 @@ import type { Replica } from '../../replica/replica.ts'
 const PAUSE_MS_MAX = 100
 
 export interface BackupStreamParts {
-  readonly driver: Pick<Driver, 'openState'>
+  readonly driver: Pick<Driver, 'openStateView'>
   readonly replica: Pick<Replica, 'clockNowMs' | 'members'>
   readonly clock: Pick<Clock, 'wallMs'>
   readonly clusterId: string
@@ -25,16 +25,17 @@ export interface BackupStreamParts {
 }
 
 /** Opens the state, at least as new as everything applied when it was called. */
-export async function openSavedState(parts: BackupStreamParts): Promise<BackupStream> {
+export async function openBackupStream(parts: BackupStreamParts): Promise<BackupStream> {
   const { driver, replica, clock, clusterId, name: member, version } = parts
-  const { marks, chunks, release } = await driver.openState()
-  const index = marks.storeIndex
+  const { stateMeta, chunks, release } = await driver.openStateView()
+  const index = stateMeta.storeIndex
   const header = {
     ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
-    // A cluster that predates incarnation ids uses its cluster id, which still distinguishes it from any later incarnation.
+    // `founding` is the id of the cluster incarnation (one creation of a cluster). A cluster that predates such ids uses its cluster id,
+    // which still distinguishes it from any later incarnation.
     founding: replica.members.bindings.data.founding || clusterId,
     // The timestamp of the last entry may be old.
-    clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
+    clockMs: Math.floor(Math.max(stateMeta.stampMs, replica.clockNowMs())),
   }
   return { index, bytes: withRelease(writeSnapshot(header, throttleChunks(chunks)), release) }
 }

@@ -29,9 +29,9 @@ export class MemberDns {
   readonly #settings: DnsSettings | undefined
   readonly #log: Logger
   readonly #store: DnsStore
-  readonly #isTooOld: () => boolean
+  readonly #isTooStale: () => boolean
   #isClosed = false
-  #open: Promise<DnsServer> | undefined
+  #opening: Promise<DnsServer> | undefined
 
   /** @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
   constructor(config: Config, log: Logger, { catalog, store, freshness, onIncomplete }: DnsSources) {
@@ -43,7 +43,7 @@ export class MemberDns {
       scheduler: new ReadThrottle(onIncomplete),
       onTooManyServices: onIncomplete,
     }
-    this.#isTooOld = () => config.dnsMaxStaleMs > 0 && freshness.ageMs > config.dnsMaxStaleMs
+    this.#isTooStale = () => config.dnsMaxStaleMs > 0 && freshness.ageMs > config.dnsMaxStaleMs
   }
 
   /** Call once clients are served. Does nothing without the option. @throws DnsError `MUSTER_DNS_LISTEN` */
@@ -51,14 +51,14 @@ export class MemberDns {
     if (this.#settings === undefined) return
     const { DnsServer } = await import('../../agents/dns/server.ts')
     if (this.#isClosed) return
-    this.#open = DnsServer.open(this.#settings, this.#store, this.#log, this.#isTooOld)
-    const { addresses } = await this.#open
+    this.#opening = DnsServer.open(this.#settings, this.#store, this.#log, this.#isTooStale)
+    const { addresses } = await this.#opening
     for (const address of addresses) this.#log.info({ address: formatAddress(address) }, 'answering DNS')
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    const server = await this.#open?.catch(() => undefined)
+    const server = await this.#opening?.catch(() => undefined)
     await server?.close()
   }
 }

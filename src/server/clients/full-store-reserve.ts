@@ -1,7 +1,8 @@
 /**
- * The space that a full store reserves for registrations, and for users, roles and tokens.
+ * The space that a full store reserves for service registrations, and for users, roles and tokens.
  *
- * An instance that fails a check loses its address key, and must be able to write it again. An operator must be able to replace a token.
+ * An instance that fails a health check loses the key with its address, and must be able to write it again. An operator must be able to
+ * replace a token.
  */
 import { readInstance } from '../../catalog/layouts/services.ts'
 import type { Command } from '../../store/commands/command.ts'
@@ -9,25 +10,25 @@ import type { Command } from '../../store/commands/command.ts'
 /** How much the store may grow after it became full: about 10,000 addresses. Far more than this is kept free on disk and in memory. */
 const RESERVE_BYTES = 2 * 1024 * 1024
 /** Auth changes may use twice as much, so registrations cannot exhaust their reserve. */
-const ACCESS_RESERVE_BYTES = 2 * RESERVE_BYTES
+const AUTH_RESERVE_BYTES = 2 * RESERVE_BYTES
 /** Keys of the reverse-proxy layouts, whose values are neither addresses nor records. */
 const PROXY_KEYS = /^\/(?:(?:traefik|vulcand)\/backends\/[^/]+\/servers\/|backends\/[^/]+\/port$)/
 
 export class FullStoreReserve {
   /** The size of the store when it was found full. */
-  #fullBytes: number | undefined
+  #storeBytesWhenFull: number | undefined
   #pendingBytes = 0
 
   /**
    * Whether a write that was rejected for lack of space may use the reserve. If so, the caller must call `release` when the write
    * completes.
    */
-  take(command: Command, bytes: number, storeBytes: number): boolean {
-    this.#fullBytes ??= storeBytes
-    const isAccess = command.kind === 'auth' || command.kind === 'access'
+  tryAcquire(command: Command, bytes: number, storeBytes: number): boolean {
+    this.#storeBytesWhenFull ??= storeBytes
+    const isAuthChange = command.kind === 'auth' || command.kind === 'access'
     const leftBytes =
-      this.#fullBytes + (isAccess ? ACCESS_RESERVE_BYTES : RESERVE_BYTES) - storeBytes - this.#pendingBytes
-    if (bytes > leftBytes || !(isAccess || isRegistration(command))) return false
+      this.#storeBytesWhenFull + (isAuthChange ? AUTH_RESERVE_BYTES : RESERVE_BYTES) - storeBytes - this.#pendingBytes
+    if (bytes > leftBytes || !(isAuthChange || isRegistration(command))) return false
     this.#pendingBytes += bytes
     return true
   }
@@ -38,7 +39,7 @@ export class FullStoreReserve {
 
   /** Called when the store accepts ordinary writes again. */
   reset(): void {
-    this.#fullBytes = undefined
+    this.#storeBytesWhenFull = undefined
   }
 }
 

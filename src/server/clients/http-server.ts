@@ -23,7 +23,7 @@ export function buildHttpServer(
   { config, log, tls, fileBudget, version, memoryBytes, runtime, overload }: MemberContext,
   { member, cluster, catalog, keyIndexes, metrics }: HttpBackends,
 ): HttpServer {
-  const secure = tls.client
+  const clientTls = tls.client
   return new HttpServer({
     metrics,
     version,
@@ -47,7 +47,7 @@ export function buildHttpServer(
     limits: {
       bodyBytesMax: config.maxRequestBytes,
       bodiesBytesMax: Math.min(HTTP_LIMITS.bodiesBytesMax, memorySharesOf(memoryBytes).queue),
-      keptBytesMax: Math.min(HTTP_LIMITS.keptBytesMax, memorySharesOf(memoryBytes).queue / 8),
+      bodyCacheBytesMax: Math.min(HTTP_LIMITS.bodyCacheBytesMax, memorySharesOf(memoryBytes).queue / 8),
       catalogBytesMax: Math.min(HTTP_LIMITS.catalogBytesMax, memorySharesOf(memoryBytes).queue),
       valueBytesMax: config.maxValueBytes,
       openFilesMax: fileBudget.filesMax,
@@ -56,11 +56,11 @@ export function buildHttpServer(
       watchersMax: config.maxWatchers,
       inFlightMax: config.maxRequestsInFlight,
     },
-    ...(secure === undefined
+    ...(clientTls === undefined
       ? {}
       : {
-          makeSecureServer: (...args) => secure.createServer(...args, overload),
-          hasCertificateFor: (name) => secure.hasCertificateFor(name),
+          makeSecureServer: (...args) => clientTls.createServer(...args, overload),
+          hasCertificateFor: (name) => clientTls.hasCertificateFor(name),
           clientCertAuth: config.clientTls.clientCertAuth,
         }),
     ...(config.cors.length === 0 ? {} : { cors: config.cors.includes('*') ? ('*' as const) : config.cors }),

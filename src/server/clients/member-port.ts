@@ -1,5 +1,7 @@
 /**
  * Adapts the replica, its store and its statistics to the interfaces in `http/ports.ts`. It only translates, and has no logic of its own.
+ *
+ * `founding` is the id of the cluster incarnation (one creation of a cluster), and `disks` has the id of each member's data directory.
  */
 
 import type { MemberJson, StoreStatsJson } from '../../api.ts'
@@ -26,7 +28,7 @@ import type { Replica } from '../../replica/replica.ts'
 import type { Command, Fence, Renewal } from '../../store/commands/command.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
-import type { Overload } from '../health/overload.ts'
+import type { OverloadDetector } from '../health/overload.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
 import { RenewalBatcher } from './renewal-batcher.ts'
 
@@ -38,28 +40,28 @@ const ETCD_STATE_NAMES = {
 } as const satisfies Record<Role, SelfStats['state']>
 
 /** How long a health check waits for a linearizable read to succeed. */
-const HEALTH_MS_MAX = 1000
+const HEALTH_TIMEOUT_MS = 1000
 
 export interface MemberPortOptions {
-  readonly overload: Overload
+  readonly overload: OverloadDetector
   readonly stopping: AbortSignal
   readonly replica: Replica
   /** Receives the clients' writes. */
-  readonly writes: Pick<Replica, 'write'>
+  readonly writeGate: Pick<Replica, 'write'>
   readonly clusterId: string
   readonly name: string
   /** The member's metrics in Prometheus text form. */
   readonly metricsText: MemberPort['metricsText']
   readonly clock: Clock
   /** The offset of the cluster's time from the local clock. */
-  readonly time: Pick<ClusterTime, 'aheadMs'>
+  readonly clusterTime: Pick<ClusterTime, 'aheadMs'>
   /** Provides the counters of peer traffic. */
   readonly transport: Pick<PeerTransport, 'counters' | 'status'>
   readonly memberChanges: MemberChangesPort
   /** Measures the size of the data directory. */
-  readonly data: DiskUsage
+  readonly diskUsage: DiskUsage
   readonly openSavedState: () => Promise<BackupStream>
-  readonly readPast: MemberPort['readHistory']
+  readonly readHistory: MemberPort['readHistory']
   readonly freshness: Freshness
 }
 
@@ -68,14 +70,14 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   readonly memberId: string
   readonly memberChanges: MemberChangesPort
   readonly freshness: Freshness
-  exportedWallMs = 0
+  lastExportWallMs = 0
   readonly #options: MemberPortOptions
   readonly #replica: Replica
   readonly #renewals: RenewalBatcher
   readonly metricsText: MemberPort['metricsText']
   readonly #startWallMs: number
   readonly #traffic: TrafficMeter
-  readonly openSavedState: () => Promise<BackupStream>
+  readonly openBackup: () => Promise<BackupStream>
   readonly readHistory: MemberPort['readHistory']
 
   constructor(options: MemberPortOptions) {
@@ -83,13 +85,13 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     this.memberId = options.replica.id
     this.memberChanges = options.memberChanges
     this.freshness = options.freshness
-    this.#renewals = new RenewalBatcher(options.writes, options.overload)
+    this.#renewals = new RenewalBatcher(options.writeGate, options.overload)
     this.#options = options
     this.#replica = options.replica
     this.metricsText = options.metricsText
     this.#startWallMs = options.clock.wallMs()
-    this.openSavedState = options.openSavedState
-    this.readHistory = options.readPast
+    this.openBackup = options.openSavedState
+    this.readHistory = options.readHistory
     this.#traffic = new TrafficMeter(
       options.transport.counters.total,
       () => options.clock.monotonicMs(),
@@ -113,8 +115,8 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
     return this.#replica.store.appliedIndex
   }
 
-  get waiting(): number {
-    return this.#replica.waiting
+  get inFlightCount(): number {
+    return this.#replica.pendingRequestCount
   }
 
   get leaderChanges(): number {
@@ -126,17 +128,17 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   }
 
   wallNowMs(): number {
-    return this.#options.clock.wallMs() + this.#options.time.aheadMs
+    return this.#options.clock.wallMs() + this.#options.clusterTime.aheadMs
   }
 
-  write(command: Command, done: (answer: ClusterWriteResult) => void, author?: string, fence?: Fence): void {
+  write(command: Command, done: (result: ClusterWriteResult) => void, author?: string, fence?: Fence): void {
     // A refresh emits no event that could have an author.
     const hasAuthor = author !== undefined && !('refresh' in command && command.refresh)
     const by = hasAuthor ? { timeMs: this.wallNowMs(), author } : undefined
-    this.#options.writes.write({ ...command, by, fence }, done)
+    this.#options.writeGate.write({ ...command, by, fence }, done)
   }
 
-  renew(renewal: Renewal, done: (answer: ClusterRenewResult) => void): void {
+  renew(renewal: Renewal, done: (result: ClusterRenewResult) => void): void {
     this.#renewals.add(renewal, done)
   }
 
@@ -168,16 +170,16 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   }
 
   get dataBytes(): number | undefined {
-    return this.#options.data.bytes
+    return this.#options.diskUsage.bytes
   }
 
   leader(): string | undefined {
     return this.#replica.roleView.leader
   }
 
-  healthy(done: (ok: boolean) => void): void {
+  checkLeader(done: (ok: boolean) => void): void {
     if (this.#replica.roleView.leader === undefined) done(false)
-    else this.freshness.confirm(done, HEALTH_MS_MAX)
+    else this.freshness.confirm(done, HEALTH_TIMEOUT_MS)
   }
 
   alarms(): readonly AlarmView[] {
@@ -192,9 +194,9 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
       name: this.#options.name,
       id: this.memberId,
       state: ETCD_STATE_NAMES[role],
-      startWallMs: this.#startWallMs + this.#options.time.aheadMs,
+      startWallMs: this.#startWallMs + this.#options.clusterTime.aheadMs,
       leader: leader ?? '',
-      leaderSinceWallMs: this.#replica.leaderSinceWallMs + this.#options.time.aheadMs,
+      leaderSinceWallMs: this.#replica.leaderSinceWallMs + this.#options.clusterTime.aheadMs,
       recvAppendRequestCnt: appendsReceived,
       sendAppendRequestCnt: appendsSent,
       recvPkgRate: rates.receivedAppends,
@@ -233,6 +235,6 @@ export class ReplicaPort implements MemberPort, ConsensusPort {
   }
 
   recordExport(): void {
-    this.exportedWallMs = this.#options.clock.wallMs()
+    this.lastExportWallMs = this.#options.clock.wallMs()
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Batches renewal requests into few log entries, and returns each request its part of the outcome.
+ * Batches TTL renewal requests into few log entries, and returns each request its part of the outcome.
  *
  * An entry costs every member a disk sync, and a renewal is not urgent. The HTTP server bounds the number of pending requests.
  */
@@ -10,44 +10,44 @@ import type { ClusterRenewResult } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
 import { failure } from '../../store/commands/outcome.ts'
-import type { Overload } from '../health/overload.ts'
+import type { OverloadDetector } from '../health/overload.ts'
 
 /**
  * A renewal waits for a fraction of its TTL, within these bounds. The delay counts from the previous batch, so an idle member proposes at
  * once.
  */
-const BATCH_DELAY_MS = { min: 100, max: 300, partOfTtl: 1 / 100 } as const
+const BATCH_DELAY_MS = { min: 100, max: 300, ttlFraction: 1 / 100 } as const
 /** A batch with this many characters of paths is proposed at once, so that applying it blocks the event loop for only a few milliseconds. */
-const ENTRY_CHARS = 64 * 1024
+const BATCH_CHARS_MAX = 64 * 1024
 
 type RenewCallback = (result: ClusterRenewResult) => void
 
 export class RenewalBatcher {
   readonly #replica: Pick<Replica, 'write'>
-  readonly #overload: Overload | undefined
-  #waiting: { readonly renewal: Renewal; readonly done: RenewCallback }[] = []
+  readonly #overload: OverloadDetector | undefined
+  #batch: { readonly renewal: Renewal; readonly done: RenewCallback }[] = []
   #chars = 0
-  #proposedMs = Number.NEGATIVE_INFINITY
+  #lastProposedMs = Number.NEGATIVE_INFINITY
   /** When the most urgent pending renewal must be proposed. */
   #dueMs = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
-  constructor(replica: Pick<Replica, 'write'>, overload?: Overload) {
+  constructor(replica: Pick<Replica, 'write'>, overload?: OverloadDetector) {
     this.#overload = overload
     this.#replica = replica
   }
 
   /** `done` is called once, when the entry is applied here or has failed. */
   add(renewal: Renewal, done: RenewCallback): void {
-    this.#waiting.push({ renewal, done })
+    this.#batch.push({ renewal, done })
     for (const path of renewal.paths) this.#chars += path.length
     const delayMs = Math.min(
       BATCH_DELAY_MS.max,
-      Math.max(BATCH_DELAY_MS.min, renewal.ttl.ms * BATCH_DELAY_MS.partOfTtl),
+      Math.max(BATCH_DELAY_MS.min, renewal.ttl.ms * BATCH_DELAY_MS.ttlFraction),
     )
-    const dueMs = this.#proposedMs + delayMs
+    const dueMs = this.#lastProposedMs + delayMs
     const waitMs = dueMs - performance.now()
-    if (waitMs <= 0 || this.#chars >= ENTRY_CHARS) return this.#propose()
+    if (waitMs <= 0 || this.#chars >= BATCH_CHARS_MAX) return this.#propose()
     if (dueMs >= this.#dueMs) return
     this.#dueMs = dueMs
     clearTimeout(this.#timer)
@@ -55,22 +55,23 @@ export class RenewalBatcher {
   }
 
   #propose(): void {
-    const waiting = this.#waiting
-    this.#waiting = []
+    const batch = this.#batch
+    this.#batch = []
     this.#chars = 0
     clearTimeout(this.#timer)
-    this.#proposedMs = performance.now()
+    this.#lastProposedMs = performance.now()
     this.#dueMs = Number.POSITIVE_INFINITY
-    const onCompleted = this.#overload?.renewalsProposed()
-    this.#replica.write({ kind: 'renew', renewals: waiting.map(({ renewal }) => renewal) }, (result) => {
+    const onCompleted = this.#overload?.trackRenewalBatch()
+    this.#replica.write({ kind: 'renew', renewals: batch.map(({ renewal }) => renewal) }, (result) => {
       onCompleted?.()
-      if ('condition' in result) return waiting.forEach(({ done }) => void done(result))
-      assert(result.ok && result.found !== undefined, 'the store refuses no renewal')
+      if ('condition' in result) return batch.forEach(({ done }) => void done(result))
+      assert(result.ok && result.renewedNodes !== undefined, 'the store refuses no renewal')
       let at = 0
       const { index } = result.event
-      for (const [position, { renewal, done }] of waiting.entries()) {
-        if (result.fenced?.has(position)) done(failure(ErrorCode.unauthorized, 'Insufficient credentials', index))
-        else done({ ok: true, index, found: result.found.slice(at, at + renewal.paths.length) })
+      for (const [position, { renewal, done }] of batch.entries()) {
+        if (result.rejectedRenewals?.has(position))
+          done(failure(ErrorCode.unauthorized, 'Insufficient credentials', index))
+        else done({ ok: true, index, found: result.renewedNodes.slice(at, at + renewal.paths.length) })
         at += renewal.paths.length
       }
     })

@@ -7,23 +7,23 @@
 
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { overloaded, type ReplicaWriteResult, requestFailure } from '../../replica/requests/waiters.ts'
+import { overloadFailure, type ReplicaWriteResult, requestFailure } from '../../replica/requests/waiters.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
-import { fitsReserve } from '../health/disk-space-rules.ts'
-import type { MemoryWatch } from '../health/memory.ts'
+import { isWithinWriteSizeLimit } from '../health/disk-space-rules.ts'
+import type { MemoryMonitor } from '../health/memory.ts'
 import type { PeerVitals } from '../health/peer-vitals.ts'
 import { FullStoreReserve } from './full-store-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
-  readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
-  readonly vitals: Pick<PeerVitals, 'admitWrite' | 'fallsBehind'>
+  readonly memory: Pick<MemoryMonitor, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
+  readonly vitals: Pick<PeerVitals, 'admitWrite' | 'isDroppingEntries'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** The limit on keys and values in the queue. A write beyond it is rejected as overload. The HTTP server bounds the number of writes. */
   readonly queuedBytesMax: number
   /** A write that has been queued for longer fails with a timeout, and is not applied. */
-  readonly waitMsMax: number
+  readonly queueTimeoutMs: number
 }
 
 type WriteCallback = (result: ReplicaWriteResult) => void
@@ -41,7 +41,7 @@ export class WriteGate {
   /** The queue, as a linked list. It is non-empty only while an admitted write is in flight, whose completion drains it. */
   #first: QueuedWrite | undefined
   #last: QueuedWrite | undefined
-  readonly #reserve = new FullStoreReserve()
+  readonly #fullStoreReserve = new FullStoreReserve()
   #queuedBytes = 0
   #isDraining = false
 
@@ -53,8 +53,8 @@ export class WriteGate {
   write(command: Command, done: WriteCallback): void {
     // The other members would apply the write, while its client would time out here. This error makes clients of every release try another
     // member.
-    if (this.#parts.vitals.fallsBehind) {
-      done(overloaded("the limit of this member's disk or memory"))
+    if (this.#parts.vitals.isDroppingEntries) {
+      done(overloadFailure("the limit of this member's disk or memory"))
       return
     }
     if (!this.#parts.vitals.admitWrite(command)) {
@@ -62,31 +62,37 @@ export class WriteGate {
       return
     }
     if (this.#trySubmit(command, done, this.#first !== undefined)) return
-    const { clock, queuedBytesMax, waitMsMax } = this.#parts
+    const { clock, queuedBytesMax, queueTimeoutMs } = this.#parts
     const bytes = charsOf(command)
     if (this.#queuedBytes + bytes > queuedBytesMax) {
       done(requestFailure('MUSTER_OVERLOADED'))
       return
     }
     this.#queuedBytes += bytes
-    const queued: QueuedWrite = { command, done, bytes, deadlineMs: clock.monotonicMs() + waitMsMax, next: undefined }
+    const queued: QueuedWrite = {
+      command,
+      done,
+      bytes,
+      deadlineMs: clock.monotonicMs() + queueTimeoutMs,
+      next: undefined,
+    }
     if (this.#last === undefined) this.#first = queued
     else this.#last.next = queued
     this.#last = queued
   }
 
   /** Submits or rejects a write. Returns false if the write has to wait. */
-  #trySubmit(command: Command, done: WriteCallback, isBehindOthers: boolean): boolean {
+  #trySubmit(command: Command, done: WriteCallback, hasQueueAhead: boolean): boolean {
     const { replica, memory } = this.#parts
     const bytes = addedBytes(command, replica.store.tree)
     if (bytes === 0) {
       replica.write(command, done)
       return true
     }
-    const isTooLarge = memory.isLimitedByDisk && !fitsReserve(charsOf(command), memory.limitBytes)
-    const admission = isTooLarge ? 'refused' : isBehindOthers ? 'later' : memory.reserve(bytes)
+    const isTooLarge = memory.isLimitedByDisk && !isWithinWriteSizeLimit(charsOf(command), memory.limitBytes)
+    const admission = isTooLarge ? 'refused' : hasQueueAhead ? 'later' : memory.reserve(bytes)
     if (admission === 'refused')
-      this.#useReserve(
+      this.#tryFullStoreReserve(
         command,
         bytes,
         requestFailure(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'),
@@ -95,22 +101,23 @@ export class WriteGate {
     if (admission !== 'reserved') return admission === 'refused'
     replica.write(command, (result) => {
       memory.release(bytes, !('condition' in result && result.condition.startsWith('MUSTER_TIMEOUT')))
-      if (result.ok) this.#reserve.reset()
+      if (result.ok) this.#fullStoreReserve.reset()
       if ('condition' in result && result.condition === 'MUSTER_NO_SPACE')
-        this.#useReserve(command, bytes, result, done)
+        this.#tryFullStoreReserve(command, bytes, result, done)
       else done(result)
       if (this.#first !== undefined) this.#drainQueue()
     })
     return true
   }
 
-  #useReserve(command: Command, bytes: number, refusal: ReplicaWriteResult, done: WriteCallback): void {
+  #tryFullStoreReserve(command: Command, bytes: number, refusal: ReplicaWriteResult, done: WriteCallback): void {
     const { replica } = this.#parts
     const onCompleted: WriteCallback = (result) => {
-      this.#reserve.release(bytes)
+      this.#fullStoreReserve.release(bytes)
       done(result)
     }
-    if (this.#reserve.take(command, bytes, replica.store.tree.bytes)) replica.write(command, onCompleted, true)
+    if (this.#fullStoreReserve.tryAcquire(command, bytes, replica.store.tree.bytes))
+      replica.write(command, onCompleted, true)
     else done(refusal)
   }
 

@@ -4,11 +4,14 @@
  *
  * Only one round of queries runs at a time. Concurrent requests share it, and its result is cached briefly. `member-report.ts` builds each
  * member's own report.
+ *
+ * The field names of the result are part of the HTTP API: `asked` is the member that was queried, `answers` is whether a member replied in
+ * this round, `behind` is its lag in log entries, and `figures` are its recent metrics.
  */
 import type { ClusterPort, LeaderTransferOutcome } from '../../http/muster/cluster-report.ts'
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
-import type { PeerReport, ReportPort } from '../../peer/report.ts'
+import type { PeerReport, ReportHandlers } from '../../peer/report.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -27,7 +30,7 @@ export interface ClusterViewParts {
     readonly store: { readonly members: Pick<Replica['store']['members'], 'list'> }
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
-  readonly reporter: ReportPort
+  readonly reporter: ReportHandlers
   readonly transport: Pick<PeerTransport, 'status'>
   readonly identity: PeerIdentity
   readonly tls: PeerTls | undefined
@@ -39,7 +42,7 @@ interface QueryRound {
   readonly sinceMs: number
   readonly result: Promise<object>
   /** A fingerprint of the peer connections when the round began. */
-  readonly connections: string
+  readonly connectionFingerprint: string
   /** Monotonic time. Undefined while the round is in progress. */
   endedMs?: number
 }
@@ -64,7 +67,8 @@ export class ClusterView implements ClusterPort {
     const round = this.#round
     const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < CACHE_MS
     // A member that has died since the round began must not be reported as running.
-    if (round?.connections === this.#connections() && isFresh && round.sinceMs <= sinceMs) return round.result
+    if (round?.connectionFingerprint === this.#connectionFingerprint() && isFresh && round.sinceMs <= sinceMs)
+      return round.result
     if (this.#nextRound === undefined) {
       const begin = (): Promise<object> => this.#startRound()
       const before: Promise<unknown> = round?.result ?? Promise.resolve()
@@ -74,14 +78,14 @@ export class ClusterView implements ClusterPort {
     return this.#nextRound.result
   }
 
-  async handOver(from: string | undefined): Promise<LeaderTransferOutcome> {
+  async transferLeadership(from: string | undefined): Promise<LeaderTransferOutcome> {
     const { replica, reporter } = this.#parts
     const { leader } = replica.roleView
     if (leader === undefined) return { ok: false, reason: 'noLeader' }
-    if (from !== undefined && from !== leader) return { ok: false, reason: 'moved' }
-    if (leader === replica.id) return transferResultOf((await reporter.handOver()) ?? null)
-    const successor = await this.#clients().get(leader)?.handOver(TRANSFER_TIMEOUT_MS)
-    return successor === undefined ? { ok: false, reason: 'silent' } : transferResultOf(successor)
+    if (from !== undefined && from !== leader) return { ok: false, reason: 'leaderChanged' }
+    if (leader === replica.id) return transferResultOf((await reporter.transferLeadership()) ?? null)
+    const newLeader = await this.#clients().get(leader)?.transferLeadership(TRANSFER_TIMEOUT_MS)
+    return newLeader === undefined ? { ok: false, reason: 'noResponse' } : transferResultOf(newLeader)
   }
 
   close(): void {
@@ -93,17 +97,17 @@ export class ClusterView implements ClusterPort {
     const sinceMs = this.#nextRound?.sinceMs ?? Number.POSITIVE_INFINITY
     this.#nextRound = undefined
     const result = this.#queryMembers(sinceMs)
-    const round: QueryRound = { sinceMs, result, connections: this.#connections() }
+    const round: QueryRound = { sinceMs, result, connectionFingerprint: this.#connectionFingerprint() }
     this.#round = round
-    const ended = (): void => {
+    const onEnded = (): void => {
       round.endedMs = performance.now()
     }
-    result.then(ended, ended)
+    result.then(onEnded, onEnded)
     return result
   }
 
   /** Changes whenever a connection to another member opens or closes. */
-  #connections(): string {
+  #connectionFingerprint(): string {
     return this.#parts.transport
       .status()
       .map(({ connectedSinceMs }) => connectedSinceMs)
@@ -115,7 +119,7 @@ export class ClusterView implements ClusterPort {
     const clients = this.#clients()
     for (const id of this.#lastReports.keys()) if (!clients.has(id)) this.#lastReports.delete(id)
     const queries = [...clients].map(async ([id, client]) => {
-      const report = await client.report(sinceMs, reportTimeoutMs)
+      const report = await client.fetchReport(sinceMs, reportTimeoutMs)
       if (report !== undefined) this.#lastReports.set(id, { report, atMs: Date.now() })
       return [id, report] as const
     })
@@ -132,14 +136,14 @@ export class ClusterView implements ClusterPort {
     const { learners } = replica.members.membership
     const { leader } = replica.roleView
     const leaderReport = leader === undefined ? undefined : reports.get(leader)
-    const view = leaderReport ?? reports.get(replica.id)
+    const leaderOrOwnReport = leaderReport ?? reports.get(replica.id)
     const failures = new Map(transport.status().map(({ id, lastFailure }) => [id, lastFailure?.message]))
     return {
       clusterId,
       asked: replica.id,
       wallMs: Date.now(),
       leader: leader ?? null,
-      leaderSinceMs: view?.leaderSinceMs ?? null,
+      leaderSinceMs: leaderOrOwnReport?.leaderSinceMs ?? null,
       // An operator who adds a member must start it with the same timing.
       heartbeatMs,
       electionMs,
@@ -169,7 +173,7 @@ export class ClusterView implements ClusterPort {
   #clients(): ReadonlyMap<MemberId, PeerClient> {
     clearTimeout(this.#idleTimer)
     this.#idleTimer = setTimeout(() => this.#peers.close(), IDLE_MS).unref()
-    return this.#peers.of(this.#parts.replica.members.remotes())
+    return this.#peers.clientsFor(this.#parts.replica.members.remotes())
   }
 }
 
@@ -187,5 +191,5 @@ function lagOf(
 }
 
 function transferResultOf(leader: string | null): LeaderTransferOutcome {
-  return leader === null ? { ok: false, reason: 'nobody' } : { ok: true, leader }
+  return leader === null ? { ok: false, reason: 'noTransferee' } : { ok: true, leader }
 }

@@ -1,8 +1,9 @@
 /**
  * Builds this member's side of the peer handshake, and checks the handshakes of other members.
  *
- * It warns about a peer with the wrong cluster incarnation or data directory, and when this member's peer URLs differ from the member list.
- * `replica/membership/binding-table.ts` decides which peers are accepted, and `peer/handshake.ts` encodes the headers.
+ * A handshake carries the binding table (`roster`), which names the cluster incarnation (`founding`) and binds each member id to one data
+ * directory. This file warns about a peer with the wrong incarnation or data directory, and when this member's peer URLs differ from the
+ * member list. `replica/membership/binding-table.ts` decides which peers are accepted, and `peer/handshake.ts` encodes the headers.
  */
 
 import type { PeerRejection } from '../../peer/handshake.ts'
@@ -18,7 +19,7 @@ import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 
 /** How long the warning lasts after the last rejection. A rejected member redials within two seconds, so after this time it is gone. */
-const WARNING_MS = 10_000
+const WARNING_DURATION_MS = 10_000
 
 export class Handshakes {
   readonly identity: PeerIdentity
@@ -32,22 +33,22 @@ export class Handshakes {
     this.#replica = replica
     const advertised = config.initialAdvertisePeerUrls.map(({ href }) => href)
     // The member list takes precedence once it exists, since a data directory may be started without the flags that it was created with.
-    const listed = (): readonly string[] => replica().store.members.get(ids.memberId)?.peerURLs ?? advertised
-    const isGiven = !sameUrls(advertised, [OPTIONS.initialAdvertisePeerUrls.fallback])
+    const listedUrls = (): readonly string[] => replica().store.members.get(ids.memberId)?.peerURLs ?? advertised
+    const isAdvertiseFlagSet = !sameUrls(advertised, [OPTIONS.initialAdvertisePeerUrls.defaultValue])
     this.identity = {
       ...ids,
       heartbeatMs: config.heartbeatIntervalMs,
       electionMs: config.electionTimeoutMs,
       get peerUrls() {
-        return listed()
+        return listedUrls()
       },
-      get movedTo() {
-        return isGiven && !sameUrls(advertised, listed()) ? advertised : []
+      get newPeerUrls() {
+        return isAdvertiseFlagSet && !sameUrls(advertised, listedUrls()) ? advertised : []
       },
-      get roster() {
+      get bindings() {
         return replica().members.bindings.data
       },
-      get levels() {
+      get featureLevels() {
         return { inUse: replica().store.level, agreed: agreedLevelOf(config), supported: LEVEL_MAX }
       },
     }
@@ -64,15 +65,15 @@ export class Handshakes {
         .find((other) => other.name === name)
         ?.peerUrls.map(({ href }) => href)
       if (flagUrls !== undefined && name !== this.#config.name && !sameUrls(flagUrls, peerURLs)) {
-        members.suggestUrls(memberId(id), flagUrls)
+        members.setExtraUrls(memberId(id), flagUrls)
       }
     }
-    const { memberId: self, peerUrls = [], movedTo = [] } = this.identity
-    if (movedTo.length === 0 || this.#config.updatePeerUrls) return
+    const { memberId: self, peerUrls = [], newPeerUrls = [] } = this.identity
+    if (newPeerUrls.length === 0 || this.#config.updatePeerUrls) return
     log.warn(
       {},
-      `the cluster lists this member at ${peerUrls.join(',')}, and --initial-advertise-peer-urls says ${movedTo.join(',')}. ` +
-        `The others try both. If it has moved, run: muster member update ${self} ${movedTo.join(',')}`,
+      `the cluster lists this member at ${peerUrls.join(',')}, and --initial-advertise-peer-urls says ${newPeerUrls.join(',')}. ` +
+        `The others try both. If it has moved, run: muster member update ${self} ${newPeerUrls.join(',')}`,
     )
   }
 
@@ -80,36 +81,36 @@ export class Handshakes {
     clearTimeout(this.#warningTimer)
   }
 
-  readonly objectionTo = (from: MemberId, roster: BindingTableData): PeerRejection | undefined => {
+  readonly checkBindings = (from: MemberId, bindings: BindingTableData): PeerRejection | undefined => {
     const { members, store, alarms } = this.#replica()
-    const objection = members.bindings.findMismatch(from, roster)
-    if (objection === undefined) return undefined
+    const mismatch = members.bindings.findMismatch(from, bindings)
+    if (mismatch === undefined) return undefined
     // Keep the first message, or two such members would fill the log with alternating warnings.
     if (this.#warningTimer === undefined) {
       const name = store.members.get(from)?.name ?? ''
-      alarms.warn('MUSTER_FOREIGN_DATA', describeRejection(objection, name === '' ? from : `"${name}" (${from})`))
+      alarms.warn('MUSTER_FOREIGN_DATA', describeRejection(mismatch, name === '' ? from : `"${name}" (${from})`))
     }
     clearTimeout(this.#warningTimer)
     this.#warningTimer = setTimeout(() => {
       this.#warningTimer = undefined
       alarms.clear('MUSTER_FOREIGN_DATA')
-    }, WARNING_MS).unref()
-    if (objection === 'founding') {
+    }, WARNING_DURATION_MS).unref()
+    if (mismatch === 'founding') {
       const message = 'the two hold the data of different clusters, which were founded with the same flags'
       return { status: 409, code: 'MUSTER_PEER_FOUNDING', message }
     }
-    const id = objection === 'theirDisk' ? from : this.identity.memberId
+    const id = mismatch === 'theirDisk' ? from : this.identity.memberId
     return { status: 409, code: 'MUSTER_PEER_DISK', message: `member ${id} is known with another data directory` }
   }
 
-  readonly greeted = (from: MemberId, roster: BindingTableData, peerUrls: readonly string[]): void => {
+  readonly onHandshake = (from: MemberId, bindings: BindingTableData, peerUrls: readonly string[]): void => {
     const replica = this.#replica()
     const { members } = replica
-    members.bindings.merge(roster)
+    members.bindings.merge(bindings)
     if (members.bindings.isUnsaved) replica.requestFlush(() => {})
     // Record the URLs even if the peer has announced them to the cluster. This member may have missed that entry, and the peer may be the
     // leader that has to send it.
-    members.suggestUrls(from, peerUrls)
+    members.setExtraUrls(from, peerUrls)
   }
 }
 
@@ -118,8 +119,8 @@ export function agreedLevelOf({ allowDowngrade }: Config): number {
   return allowDowngrade ? LEVEL_BASE : LEVEL_MAX
 }
 
-function describeRejection(objection: BindingMismatch, other: string): string {
-  switch (objection) {
+function describeRejection(mismatch: BindingMismatch, other: string): string {
+  switch (mismatch) {
     case 'founding':
       return (
         `member ${other} holds the data of another cluster, which was founded with the same flags. That happens when most members start ` +

@@ -12,7 +12,7 @@ const POLL_INTERVAL_MS = 5
  * can reach it. Resolves after `timeoutMs` at the latest.
  */
 export async function transferLeadership(replica: Replica, timeoutMs: number): Promise<void> {
-  if (!replica.handOver()) return
+  if (!replica.transferLeadership()) return
   const deadlineMs = performance.now() + timeoutMs
   while (performance.now() < deadlineMs) {
     const { leader } = replica.roleView

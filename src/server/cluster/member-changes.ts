@@ -28,7 +28,7 @@ interface ChangeRejection {
   readonly code: 'MUSTER_MEMBERS_UNSETTLED' | 'MUSTER_LAST_MEMBER' | RequestFailureCode
 }
 
-const LAST_MEMBER: ChangeRejection = {
+const LAST_MEMBER_REJECTION: ChangeRejection = {
   message: 'no other member votes, and a cluster needs one that does: add another and start it first',
   code: 'MUSTER_LAST_MEMBER',
 }
@@ -96,10 +96,10 @@ export class MemberChangeService implements MemberChangesPort {
   #toApiResult(request: MemberRequest, result: MemberChangeResult): MembershipChangeResult {
     if (result.ok) return result
     if ('condition' in result) return this.#reject(request.kind, rejectionOf(result.condition))
-    if (result.refusal === 'lastVoter') return this.#reject(request.kind, LAST_MEMBER)
+    if (result.refusal === 'lastVoter') return this.#reject(request.kind, LAST_MEMBER_REJECTION)
     if (result.refusal === 'tooManyLearners') {
       const message = `${LEARNERS_MAX} members were added and do not vote yet: start them, or remove them`
-      return this.#reject(request.kind, unsettledRejection(message))
+      return this.#reject(request.kind, retryableRejection(message))
     }
     assert(
       result.refusal !== 'overtaken',
@@ -116,10 +116,10 @@ export class MemberChangeService implements MemberChangesPort {
   #checkAdd(): ChangeRejection | undefined {
     if (!this.#parts.isStrict) return undefined
     const members = this.#parts.replica.store.members.list()
-    const started = members.filter(this.#isVoter).length
+    const voterCount = members.filter(this.#isVoter).length
     const quorum = Math.floor((members.length + 1) / 2) + 1
     // A cluster of one is exempt, since it could not grow otherwise.
-    if (started < quorum && members.length > 1) return this.#notReadyRejection(members)
+    if (voterCount < quorum && members.length > 1) return this.#notReadyRejection(members)
     return members.every(({ id }) => this.#isStablyConnected(id)) ? undefined : this.#notReadyRejection(members)
   }
 
@@ -127,10 +127,10 @@ export class MemberChangeService implements MemberChangesPort {
     const { replica, isStrict } = this.#parts
     if (!isStrict) return undefined
     const others = replica.store.members.list().filter((member) => member.id !== id)
-    const started = others.filter(this.#isVoter).length
+    const voterCount = others.filter(this.#isVoter).length
     const quorum = Math.floor(others.length / 2) + 1
-    if (others.length === 0) return LAST_MEMBER
-    if (started < quorum) return this.#notReadyRejection(others)
+    if (others.length === 0) return LAST_MEMBER_REJECTION
+    if (voterCount < quorum) return this.#notReadyRejection(others)
     // Removing a member that is down cannot reduce the working majority.
     if (id !== replica.id && this.#connectedSinceMs(id) === undefined) return undefined
     const stableVoters = others.filter((member) => this.#isVoter(member) && this.#isStablyConnected(member.id)).length
@@ -143,7 +143,7 @@ export class MemberChangeService implements MemberChangesPort {
       const problem = this.#problemOf(member)
       return problem === undefined ? [] : [`${describeMember(member)} ${problem}`]
     })
-    return unsettledRejection(problems.join('; '))
+    return retryableRejection(problems.join('; '))
   }
 
   #problemOf(member: MemberJson): string | undefined {
@@ -177,7 +177,7 @@ export class MemberChangeService implements MemberChangesPort {
 
 type FailedChange = Extract<MembershipChangeResult, { readonly reason: 'failed' }>
 
-function unsettledRejection(message: string): ChangeRejection {
+function retryableRejection(message: string): ChangeRejection {
   return { message, code: 'MUSTER_MEMBERS_UNSETTLED' }
 }
 

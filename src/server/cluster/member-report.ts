@@ -1,13 +1,13 @@
 /**
  * Builds this member's status report for the cluster view, and transfers leadership on request.
  *
- * `metrics/recent-stats.ts` provides the statistics.
+ * `metrics/recent-stats.ts` provides the metrics: `now` is the latest sample, and `figures` are the samples since the requested time.
  */
 
 import type { DiskUsage } from '../../disk/usage.ts'
 import { ROLES } from '../../http/muster/status.ts'
 import type { MemberPort } from '../../http/ports.ts'
-import type { PeerReport, ReportPort } from '../../peer/report.ts'
+import type { PeerReport, ReportHandlers } from '../../peer/report.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { RecentStats } from '../metrics/recent-stats.ts'
@@ -20,14 +20,14 @@ const TRANSFER_TIMEOUT_MS = 2_000
 export interface MemberReporterParts {
   readonly member: MemberPort
   readonly replica: Replica
-  readonly figures: RecentStats
+  readonly recentStats: RecentStats
   readonly version: string
-  readonly data: Pick<DiskUsage, 'space'>
-  readonly loading: Pick<StartupProgress, 'reason'>
+  readonly diskUsage: Pick<DiskUsage, 'space'>
+  readonly startupProgress: Pick<StartupProgress, 'notServingReason'>
   readonly isPeerPortOpen: boolean
 }
 
-export class MemberReporter implements ReportPort {
+export class MemberReporter implements ReportHandlers {
   readonly #parts: MemberReporterParts
 
   constructor(parts: MemberReporterParts) {
@@ -35,7 +35,7 @@ export class MemberReporter implements ReportPort {
   }
 
   async report(sinceMs: number): Promise<PeerReport> {
-    const { member, figures, version, data, loading, isPeerPortOpen } = this.#parts
+    const { member, recentStats, version, diskUsage, startupProgress, isPeerPortOpen } = this.#parts
     const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
     const { lastIndex, progress } = member.raftView()
     return {
@@ -49,18 +49,18 @@ export class MemberReporter implements ReportPort {
       version,
       startMs: startWallMs,
       dataBytes: member.dataBytes ?? null,
-      diskBytes: data.space?.allBytes ?? null,
-      diskFreeBytes: data.space?.freeBytes ?? null,
+      diskBytes: diskUsage.space?.totalBytes ?? null,
+      diskFreeBytes: diskUsage.space?.freeBytes ?? null,
       alarms: member.alarms(),
-      starting: loading.reason ?? null,
+      starting: startupProgress.notServingReason ?? null,
       isPeerPortOpen,
       followers: progress.map(({ id, matchIndex }) => ({ id: memberId(id), matchIndex })),
-      now: figures.now(),
-      figures: figures.since(sinceMs),
+      now: recentStats.latest(),
+      figures: recentStats.samplesSince(sinceMs),
     }
   }
 
-  async handOver(): Promise<MemberId | undefined> {
+  async transferLeadership(): Promise<MemberId | undefined> {
     const { replica } = this.#parts
     await transferLeadership(replica, TRANSFER_TIMEOUT_MS)
     const { leader } = replica.roleView

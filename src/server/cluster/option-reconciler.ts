@@ -1,8 +1,8 @@
 /**
  * Keeps cluster state in line with a serving member's options: its peer URLs in the member list, `--allow-downgrade`, and the alarms about
- * its folder.
+ * its folder (the options and certificates that `muster init` wrote).
  */
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import { sameUrls } from '../../replica/admission/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/feature-level.ts'
@@ -30,23 +30,23 @@ export class OptionReconciler {
     this.#replica = replica
     this.#folderMatch = folderMatch
     // Do not update a member whose data belong to another cluster than its folder: the listed URL is how that is detected.
-    this.#mayUpdatePeerUrls = context.config.updatePeerUrls && folderMatch === 'fits'
+    this.#mayUpdatePeerUrls = context.config.updatePeerUrls && folderMatch === 'matches'
     this.#loggedLevel = Math.max(replica.store.level, LEVEL_BASE)
   }
 
   /** Call when the member has caught up, before it serves. */
   async start(): Promise<void> {
     const { config } = this.#context
-    const watchFolder =
+    const checkFolder =
       config.folder === undefined
         ? undefined
         : createFolderCheck(config, this.#replica, this.#folderMatch, await markBootstrapped(config))
     const poll = (): void => {
-      watchFolder?.()
+      checkFolder?.()
       this.#logLevelChange()
       if (!this.#isWriting) void this.#reconcile()
     }
-    every(POLL_INTERVAL_MS, this.#context.stopping, poll)
+    runEvery(POLL_INTERVAL_MS, this.#context.stopping, poll)
     poll()
   }
 
@@ -66,19 +66,19 @@ export class OptionReconciler {
     const { config, clusterId, id, log } = this.#context
     const replica = this.#replica
     this.#isWriting = true
-    const hold = downgradeHoldCommand(replica.store, config, clusterId, id)
-    if (hold !== undefined && (await succeeds((done) => replica.write(hold, done)))) {
+    const downgradeCommand = downgradeHoldCommand(replica.store, config, clusterId, id)
+    if (downgradeCommand !== undefined && (await succeeds((done) => replica.write(downgradeCommand, done)))) {
       log.info({}, `this member ${config.allowDowngrade ? 'now' : 'no longer'} keeps a downgrade possible`)
     }
     const peerUrls = config.initialAdvertisePeerUrls.map(({ href }) => href)
-    const listed = replica.store.members.get(id)?.peerURLs ?? peerUrls
+    const listedUrls = replica.store.members.get(id)?.peerURLs ?? peerUrls
     this.#mayUpdatePeerUrls &&=
-      !sameUrls(peerUrls, listed) && !sameUrls(peerUrls, [OPTIONS.initialAdvertisePeerUrls.fallback])
+      !sameUrls(peerUrls, listedUrls) && !sameUrls(peerUrls, [OPTIONS.initialAdvertisePeerUrls.defaultValue])
     if (
       this.#mayUpdatePeerUrls &&
       (await succeeds((done) => replica.changeMembers({ kind: 'update', id, peerUrls }, done)))
     ) {
-      log.info({ from: listed, to: peerUrls }, 'the cluster now lists this member at its new peer URLs')
+      log.info({ from: listedUrls, to: peerUrls }, 'the cluster now lists this member at its new peer URLs')
     }
     this.#isWriting = false
   }

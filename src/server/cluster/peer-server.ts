@@ -18,7 +18,7 @@ export function buildPeerServer(
   reports: MemberReporter,
 ): PeerServer {
   const isConnected = (other: MemberId): boolean =>
-    server.connected().includes(other) ||
+    server.connectedMembers().includes(other) ||
     transport.status().some((remote) => remote.id === other && remote.connectedSinceMs !== undefined)
   let loggedAtMs = Number.NEGATIVE_INFINITY
   // Log the failure here too. Otherwise only the leader would see the reason.
@@ -41,14 +41,15 @@ export function buildPeerServer(
     vitals,
     snapshotSink: {
       stage: async (_from, message, chunks) =>
-        !vitals.isPausedForMemory && driver.stage(message, chunks as AsyncIterable<Buffer>).catch(logDiskFailure),
+        !vitals.isPausedForMemory &&
+        driver.stageSnapshot(message, chunks as AsyncIterable<Buffer>).catch(logDiskFailure),
     },
     isMember: (other) => replica.members.receivesLog(other),
     isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.receivesLog(other),
     members: () => replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) })),
     appliedIndex: () => replica.store.appliedIndex,
-    checkBindings: handshakes.objectionTo,
-    onHandshake: handshakes.greeted,
+    checkBindings: handshakes.checkBindings,
+    onHandshake: handshakes.onHandshake,
     handleJoin: (joinRequest) => handleJoinRequest({ replica, isConnected, log }, joinRequest),
     version: () => JSON.stringify({ etcdserver: '2.3.8', etcdcluster: '2.3.0' }),
   })

@@ -38,7 +38,7 @@ export class Removal {
   #hasBegun = false
   /** A peer has rejected this member as removed. */
   #isRejectedByPeer = false
-  #sinceLogMs = 0
+  #msSinceLastLog = 0
 
   constructor(parts: RemovalParts) {
     this.#parts = parts
@@ -65,14 +65,14 @@ export class Removal {
     if (this.#hasBegun) return
     this.#hasBegun = true
     const { replica, log, isServing, closeClients, exit } = this.#parts
-    const { sentence } = memberRemovedRejection(reportedBy)
+    const { message } = memberRemovedRejection(reportedBy)
     const wasServing = isServing()
-    if (wasServing) log.warn({ member: replica.id }, `${sentence}. It answers what it was asked, and stops`)
+    if (wasServing) log.warn({ member: replica.id }, `${message}. It answers what it was asked, and stops`)
     const closing = closeClients()
     this.#pollTimer = setInterval(() => {
       if (!this.#mayExit()) return
       clearInterval(this.#pollTimer)
-      const error = wasServing ? undefined : new MemberError('MUSTER_MEMBER_REMOVED', sentence)
+      const error = wasServing ? undefined : new MemberError('MUSTER_MEMBER_REMOVED', message)
       const end = (): void => exit(error)
       void closing.then(end, end)
     }, POLL_INTERVAL_MS)
@@ -81,9 +81,9 @@ export class Removal {
   #mayExit(): boolean {
     const { replica, log } = this.#parts
     if (this.#isRejectedByPeer || !replica.members.receivesLog(replica.id)) return true
-    this.#sinceLogMs += POLL_INTERVAL_MS
-    if (this.#sinceLogMs < LOG_INTERVAL_MS) return false
-    this.#sinceLogMs = 0
+    this.#msSinceLastLog += POLL_INTERVAL_MS
+    if (this.#msSinceLastLog < LOG_INTERVAL_MS) return false
+    this.#msSinceLastLog = 0
     log.warn(
       { member: replica.id },
       'this member was removed, and does not exit yet: it waits until the others can do without its vote. A signal stops it',

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto'
 import type { PeerOptions } from '../../peer/options.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
 import { PeerTransport } from '../../peer/transport.ts'
-import { ROLLED_BACK } from '../../replica/admission/rejections.ts'
+import { ROLLED_BACK_MESSAGE } from '../../replica/admission/rejections.ts'
 import { Driver } from '../../replica/driver.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
@@ -19,7 +19,7 @@ import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
 import type { MemberData } from '../start/open-data.ts'
 import { replicaSettings, tickMsOf } from '../start/settings.ts'
-import { hasRemovedHolder } from './downgrade-holds.ts'
+import { hasHoldOfRemovedMember } from './downgrade-holds.ts'
 import { agreedLevelOf, Handshakes } from './handshakes.ts'
 import type { Removal } from './removal.ts'
 
@@ -35,7 +35,7 @@ export interface Replication {
 
 /** Getters for components that are built later. They are called only while the member runs. */
 interface LazyParts {
-  health(): Pick<HealthMonitors, 'space' | 'memory' | 'vitals'>
+  health(): Pick<HealthMonitors, 'diskSpace' | 'memory' | 'vitals'>
   removal(): Removal
   scrub(): Pick<Scrub, 'runNow'>
 }
@@ -44,18 +44,18 @@ interface LazyParts {
 export function buildReplication(
   { config, log, tls, fileBudget, id, clusterId, clock, memoryBytes }: MemberContext,
   { disk, diskBytes, storeOptions, state: restored }: MemberData,
-  telemetry: Pick<Telemetry, 'synced'>,
+  telemetry: Pick<Telemetry, 'recordSync'>,
   lazyParts: LazyParts,
   onFatal: (error: Error) => void,
 ): Replication {
   const driver = new Driver({
     disk: timedDisk(disk, (ms) => {
-      telemetry.synced(ms)
-      lazyParts.health().space.onWritten()
+      telemetry.recordSync(ms)
+      lazyParts.health().diskSpace.onWritten()
     }),
     storeOptions: { ...storeOptions, admitSnapshot: (bytes) => lazyParts.health().memory.admitSnapshot(bytes) },
     tickMs: tickMsOf(config),
-    opened: () => lazyParts.scrub().runNow(),
+    onStateOpened: () => lazyParts.scrub().runNow(),
     onFatal: (error) => {
       log.fatal({ err: error }, 'a turn failed: this member stops at once, nothing unsynced was acknowledged')
       onFatal(error)
@@ -66,10 +66,10 @@ export function buildReplication(
     identity: handshakes.identity,
     events: {
       receive: (messages) => replica.receive(lazyParts.health().vitals.filterIncoming(messages)),
-      unreachable: (remote, unsent) => replica.unreachable(remote, unsent),
-      connected: () => replica.connected(),
-      gone: (remote) => replica.gone(remote),
-      snapshotSent: (remote, ok) => replica.snapshotSent(remote, ok),
+      onUnreachable: (remote, unsent) => replica.onUnreachable(remote, unsent),
+      onConnected: () => replica.onConnected(),
+      onPeerGone: (remote) => replica.onPeerGone(remote),
+      onSnapshotSent: (remote, ok) => replica.onSnapshotSent(remote, ok),
     },
     log,
     clock: systemClock,
@@ -80,18 +80,18 @@ export function buildReplication(
   const transport = new PeerTransport({
     ...peerOptions,
     snapshotSource: { open: (offer) => driver.openSnapshot(offer) },
-    removed: (by) => lazyParts.removal().onRejectedByPeer(by),
-    reached: (other, url) => replica.members.reachedAt(other, url),
+    onRemoved: (by) => lazyParts.removal().onRejectedByPeer(by),
+    onPeerReached: (other, url) => replica.members.markReached(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
   const agreedLevel: AgreedLevel = (member) => {
     if (member !== id) return transport.agreedLevelOf(member)
-    return hasRemovedHolder(replica.store, clusterId) ? LEVEL_BASE : agreedLevelOf(config)
+    return hasHoldOfRemovedMember(replica.store, clusterId) ? LEVEL_BASE : agreedLevelOf(config)
   }
   const replica: Replica = new Replica({
     settings,
     restored: restored.raft,
-    roster: restored.roster,
+    bindings: restored.roster,
     store: restored.store,
     transport,
     clock,
@@ -101,14 +101,16 @@ export function buildReplication(
     scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
     agreedLevel,
     hasSpace: () => lazyParts.health().vitals.hasSpace(),
-    isDiskShort: () => lazyParts.health().space.isShort,
-    checkpointCapacity: () => lazyParts.health().space.roomForCheckpoint(),
-    removed: () => lazyParts.removal().onRemoved(),
-    rolledBack: (member) =>
+    isDiskSpaceLow: () => lazyParts.health().diskSpace.isBelowReserve,
+    checkpointCapacity: () => lazyParts.health().diskSpace.checkpointCapacity(),
+    onRemoved: () => lazyParts.removal().onRemoved(),
+    onRolledBack: (member) =>
       replica.requestFlush(() => {
-        // Every peer request carries the binding table, so this exchange sends it to the others at once.
+        // Every peer request carries the binding table, which records the member whose disk lost acknowledged entries. So this exchange
+        // notifies the others at once.
         if (member !== id) void lazyParts.health().vitals.exchangeWithPeers()
-        else onFatal(new StoreError('MUSTER_DATA_DAMAGED', `${ROLLED_BACK}. Start it with --damaged-data=rejoin`))
+        else
+          onFatal(new StoreError('MUSTER_DATA_DAMAGED', `${ROLLED_BACK_MESSAGE}. Start it with --damaged-data=rejoin`))
       }),
   })
   return { replica, settings, driver, transport, handshakes, peerOptions }

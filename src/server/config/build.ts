@@ -3,7 +3,7 @@
  */
 
 import type { Config, ConfigEndpoint, ListenEndpoint, OptionValues, TlsConfig } from './config.ts'
-import { FOLDER_KEY } from './config-file.ts'
+import { MEMBER_FOLDER_KEY } from './config-file.ts'
 import type { Option } from './option.ts'
 import { OPTION_ROWS, OPTIONAL_CLIENT_URL, OPTIONAL_PEER_URL } from './options.ts'
 import { type OptionSettings, readSetting } from './settings.ts'
@@ -11,19 +11,19 @@ import { listenEndpoints, parseEndpoint } from './urls.ts'
 
 /** Reads every option. Throws a LoadError with one sentence. */
 export function buildConfig(settings: OptionSettings): Config {
-  const isEmptyList = ({ flag, kind, fallback }: Option): boolean =>
-    (kind === 'urls' || kind === 'cluster') && fallback === '' && !settings.has(flag)
+  const isEmptyList = ({ flag, kind, defaultValue }: Option): boolean =>
+    (kind === 'urls' || kind === 'cluster') && defaultValue === '' && !settings.has(flag)
   const entries = OPTION_ROWS.map(([key, row]) => [key, isEmptyList(row) ? [] : readSetting(settings, row)])
   const values = Object.fromEntries(entries) as OptionValues
   const { name, initialAdvertisePeerUrls: peerUrls } = values
-  const folder = settings.get(FOLDER_KEY)?.text
-  const inFolder = folder === undefined ? {} : { folder }
+  const folder = settings.get(MEMBER_FOLDER_KEY)?.text
+  const folderField = folder === undefined ? {} : { folder }
   // By default the member also listens on etcd's legacy ports, if they are free.
   const legacyListeners = (flag: string, url: string): readonly ListenEndpoint[] =>
     settings.has(flag) ? [] : listenEndpoints(parseEndpoint(url), true)
   return {
     ...values,
-    ...inFolder,
+    ...folderField,
     dataDir: values.dataDir || `${name}.etcd`,
     listenClientUrls: [
       ...listeners(values.listenClientUrls),
@@ -33,8 +33,8 @@ export function buildConfig(settings: OptionSettings): Config {
     listenMetricsUrls: listeners(values.listenMetricsUrls),
     allowInsecureUrls: listeners(values.allowInsecureUrls),
     initialRootTokenHash: values.initialRootTokenHash.toLowerCase(),
-    clientTls: { ...clientTls(values), ...inFolder },
-    peerTls: { ...peerTls(values), ...inFolder },
+    clientTls: { ...clientTls(values), ...folderField },
+    peerTls: { ...peerTls(values), ...folderField },
     // As in etcd, the default is a cluster of only this member, with its advertised URLs.
     initialCluster: settings.has('initial-cluster') ? values.initialCluster : [{ name, peerUrls }],
   }

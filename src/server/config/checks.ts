@@ -25,32 +25,33 @@ export function validateConfig(config: Config): string | undefined {
 
 /** Checks which flags are set together, before their values are parsed. Returns the first error message, or undefined. */
 export function validateSettings(settings: OptionSettings): string | undefined {
-  const bootstrap = ['initial-cluster', 'discovery', 'discovery-srv'].filter((flag) => isGiven(settings, flag))
+  const bootstrap = ['initial-cluster', 'discovery', 'discovery-srv'].filter((flag) => isFlagSet(settings, flag))
   if (bootstrap.length > 1) {
     return 'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery" or "discovery-srv"'
   }
   const mode = settings.get('proxy')?.text ?? 'off'
-  if (isGiven(settings, 'proxy-connection') && mode === 'off') return '--proxy-connection needs --proxy on, or readonly'
+  if (isFlagSet(settings, 'proxy-connection') && mode === 'off')
+    return '--proxy-connection needs --proxy on, or readonly'
   const memberOnlyFlag = ['require-login', 'enforce-login'].find(
     (flag) => parseSwitch(settings.get(flag)?.text ?? '') === true,
   )
   if (memberOnlyFlag !== undefined && mode !== 'off')
     return `--${memberOnlyFlag} has no effect on a proxy, which checks no logins: give it to the members instead`
-  const fallback = settings.get('discovery-fallback')?.text ?? OPTIONS.discoveryFallback.fallback
-  const mayBeProxy = mode !== 'off' || (isGiven(settings, 'discovery') && fallback === 'proxy')
+  const discoveryFallback = settings.get('discovery-fallback')?.text ?? OPTIONS.discoveryFallback.defaultValue
+  const mayBeProxy = mode !== 'off' || (isFlagSet(settings, 'discovery') && discoveryFallback === 'proxy')
   if (settings.has('listen-client-urls') && !settings.has('advertise-client-urls') && !mayBeProxy) {
     return '--advertise-client-urls is required when --listen-client-urls is set explicitly'
   }
   return undefined
 }
 
-function isGiven(settings: OptionSettings, flag: string): boolean {
+function isFlagSet(settings: OptionSettings, flag: string): boolean {
   return (settings.get(flag)?.text ?? '') !== ''
 }
 
-function checkRootToken({ initialRootTokenHash: hash, enforceLogin }: Config): string | undefined {
-  if (hash === '' && enforceLogin) return '--enforce-login needs --initial-root-token-hash, or nobody could log in'
-  if (hash === '' || /^[0-9a-f]{64}$/.test(hash)) return undefined
+function checkRootToken({ initialRootTokenHash: tokenHash, enforceLogin }: Config): string | undefined {
+  if (tokenHash === '' && enforceLogin) return '--enforce-login needs --initial-root-token-hash, or nobody could log in'
+  if (tokenHash === '' || /^[0-9a-f]{64}$/.test(tokenHash)) return undefined
   return '--initial-root-token-hash takes the SHA-256 of a token, as 64 hex digits, and not the token itself'
 }
 

@@ -19,21 +19,21 @@ export type CommandLine =
 const HELP_WIDTH = 110
 /** Parses the arguments after the program's name. */
 export function parseCommandLine(argv: readonly string[]): CommandLine {
-  const { words, stray, problem } = normalizeGoFlags(argv, arityOf)
-  if (words.includes('--help=true') || words.includes('--h=true')) return { kind: 'help', text: helpText() }
-  if (words.includes('--version=true')) return { kind: 'version' }
+  const { args, positional, syntaxError } = normalizeGoFlags(argv, arityOf)
+  if (args.includes('--help=true') || args.includes('--h=true')) return { kind: 'help', text: helpText() }
+  if (args.includes('--version=true')) return { kind: 'version' }
 
   const program = makeProgram()
     .exitOverride()
     .configureOutput({ writeErr: () => {} })
   try {
-    program.parse(words, { from: 'user' })
+    program.parse(args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error
     return { kind: 'invalid', status: 2, message: error.message.replace(/^error: /, '').replace('\n', ' ') }
   }
-  if (problem !== undefined) return { kind: 'invalid', status: 2, message: problem }
-  if (stray !== undefined) return { kind: 'invalid', status: 1, message: `'${stray}' is not a valid flag` }
+  if (syntaxError !== undefined) return { kind: 'invalid', status: 2, message: syntaxError }
+  if (positional !== undefined) return { kind: 'invalid', status: 1, message: `'${positional}' is not a valid flag` }
 
   const flags = new Map<string, string>()
   const values = program.opts<Record<string, string>>()
@@ -42,7 +42,7 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     if (value !== undefined && option.long) flags.set(option.long.slice(2), value)
   }
   const warnings = [...flags]
-    .filter(([flag, value]) => words.some((word) => word.startsWith(`--${flag}=`) && word !== `--${flag}=${value}`))
+    .filter(([flag, value]) => args.some((arg) => arg.startsWith(`--${flag}=`) && arg !== `--${flag}=${value}`))
     .map(([flag]) => `flag --${flag} was given more than once: only its last value counts`)
   return { kind: 'run', flags, warnings }
 }
@@ -54,7 +54,7 @@ function helpText(): string {
 
 /** The default of an option as shown in `--help` and in the reference. */
 export function formatDefault(option: Option): string {
-  return option.fallbackNote ?? (option.fallback === '' ? 'none' : option.fallback)
+  return option.defaultNote ?? (option.defaultValue === '' ? 'none' : option.defaultValue)
 }
 
 function arityOf(flag: string): FlagArity {

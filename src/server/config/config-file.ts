@@ -19,9 +19,9 @@ export interface FileSettings {
   readonly isMemberFolder?: boolean
 }
 
-/** The file of options in a member's folder, and the key that marks it. */
-export const FOLDER_FILE = 'musterd.yaml'
-export const FOLDER_KEY = 'member-folder'
+/** The config file in a member's folder (the options and certificates that `muster init` writes), and the key that marks such a file. */
+export const FOLDER_CONFIG_FILE = 'musterd.yaml'
+export const MEMBER_FOLDER_KEY = 'member-folder'
 
 /** The sections of the YAML form, with the mapping from their keys to flags. */
 const SECTIONS: Readonly<
@@ -46,15 +46,15 @@ export function parseConfigFile(path: string, text: string): FileSettings {
   )
   const pairs: [string, unknown][] = []
   // etcd accepts keys in any letter case.
-  for (const [anyCase, value] of Object.entries(root)) {
-    const key = anyCase.toLowerCase()
+  for (const [rawKey, value] of Object.entries(root)) {
+    const key = rawKey.toLowerCase()
     const section = SECTIONS[key]
     if (section === undefined) pairs.push([key, value])
     else {
-      for (const [innerAnyCase, innerValue] of Object.entries(
+      for (const [rawInnerKey, innerValue] of Object.entries(
         expectTable(path, value === '' || value === null ? {} : value),
       )) {
-        const inner = innerAnyCase.toLowerCase()
+        const inner = rawInnerKey.toLowerCase()
         const flag = section.names[inner] ?? section.prefix + inner
         // All keys in these sections are security settings, so a misspelt key is an error and not a warning.
         if (!isKnown(flag) && !['', 'false'].includes(textOf(innerValue) ?? 'a table'))
@@ -63,12 +63,12 @@ export function parseConfigFile(path: string, text: string): FileSettings {
       }
     }
   }
-  const flags = pairs.filter(([key]) => key !== FOLDER_KEY)
+  const flags = pairs.filter(([key]) => key !== MEMBER_FOLDER_KEY)
   const parsed = settingsOf(
     path,
     flags.map(([flag, value]) => [flag, normalizeBoolean(flag, value)]),
   )
-  return pairs.some(([key, value]) => key === FOLDER_KEY && value === 'true')
+  return pairs.some(([key, value]) => key === MEMBER_FOLDER_KEY && value === 'true')
     ? { ...parsed, isMemberFolder: true }
     : parsed
 }
@@ -82,7 +82,7 @@ function normalizeBoolean(flag: string, value: unknown): unknown {
 }
 
 /** Reads the TOML form: underscores for hyphens, and the sections `peer` and `cluster`. Throws a LoadError with one sentence. */
-export function parseOldConfigFile(path: string, text: string): FileSettings {
+export function parseLegacyConfigFile(path: string, text: string): FileSettings {
   const root = expectTable(
     path,
     parseOrThrow(path, () => parseToml(text)),

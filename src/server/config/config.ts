@@ -41,7 +41,7 @@ export interface TlsConfig {
   readonly auto: boolean
   /** As given, in Go's naming. */
   readonly cipherSuites: readonly string[]
-  /** The same as `Config.folder`. It holds further files that certificates are checked against. */
+  /** The same as `Config.folder`: the member's folder from `muster init`. It holds further files that certificates are checked against. */
   readonly folder?: string | undefined
 }
 

@@ -4,7 +4,7 @@
  * Empty variables count as not set. Unknown variables with these prefixes cause a warning.
  */
 import { OBSOLETE_FLAGS } from './obsolete.ts'
-import { variableOf } from './option.ts'
+import { environmentVariableOf } from './option.ts'
 import { OPTION_ROWS } from './options.ts'
 
 /** The variable that sets one flag, and its value. */
@@ -32,7 +32,7 @@ export function readEnvironment(env: EnvironmentVariables): EnvironmentSettings 
   const quoted: string[] = []
   for (const flag of [...OPTION_ROWS.map(([, option]) => option.flag), ...OBSOLETE_FLAGS.map((row) => row.flag)]) {
     for (const prefix of PREFIXES) {
-      const variable = variableOf(flag, prefix)
+      const variable = environmentVariableOf(flag, prefix)
       known.add(variable)
       const text = env[variable]
       if (text === undefined || text === '' || settings.has(flag)) continue

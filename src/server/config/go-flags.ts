@@ -5,40 +5,40 @@
  */
 import { parseSwitch } from './switch.ts'
 
-/** Whether a flag takes an argument. `value` takes the next word when there is no `=`, and `switch` never does. */
+/** Whether a flag takes an argument. `value` takes the next argument when there is no `=`, and `switch` (a boolean flag) never does. */
 export type FlagArity = 'value' | 'switch' | 'unknown'
 
-/** `stray` is the first word that is not a flag, where Go stops parsing. `problem` is the message for a syntax error. */
+/** `positional` is the first argument that is not a flag, where Go stops parsing. `syntaxError` is the message for a malformed flag. */
 export interface GoFlags {
-  readonly words: readonly string[]
-  readonly stray: string | undefined
-  readonly problem: string | undefined
+  readonly args: readonly string[]
+  readonly positional: string | undefined
+  readonly syntaxError: string | undefined
 }
 
 /** Normalizes `argv` (without the program name). Switches become `--flag=true` or `--flag=false`. */
 export function normalizeGoFlags(argv: readonly string[], arityOf: (flag: string) => FlagArity): GoFlags {
-  const words: string[] = []
+  const args: string[] = []
   for (let at = 0; at < argv.length; at++) {
-    const word = argv[at] ?? ''
-    if (word === '--') return { words, stray: argv[at + 1], problem: undefined }
-    if (word.length < 2 || !word.startsWith('-')) return { words, stray: word, problem: undefined }
+    const arg = argv[at] ?? ''
+    if (arg === '--') return { args, positional: argv[at + 1], syntaxError: undefined }
+    if (arg.length < 2 || !arg.startsWith('-')) return { args, positional: arg, syntaxError: undefined }
 
-    const [, flag, equals] = /^--?([^-=][^=]*)(=)?/s.exec(word) ?? []
-    if (flag === undefined) return { words, stray: undefined, problem: `bad flag syntax: ${word}` }
-    const given = equals === undefined ? undefined : word.slice(word.indexOf('=') + 1)
+    const [, flag, equals] = /^--?([^-=][^=]*)(=)?/s.exec(arg) ?? []
+    if (flag === undefined) return { args, positional: undefined, syntaxError: `bad flag syntax: ${arg}` }
+    const inlineValue = equals === undefined ? undefined : arg.slice(arg.indexOf('=') + 1)
 
     const arity = arityOf(flag)
-    if (arity === 'unknown') return { words: [...words, `--${flag}`], stray: undefined, problem: undefined }
+    if (arity === 'unknown') return { args: [...args, `--${flag}`], positional: undefined, syntaxError: undefined }
     if (arity === 'switch') {
-      const on = given === undefined ? true : parseSwitch(given)
-      if (on === undefined)
-        return { words, stray: undefined, problem: `invalid boolean value "${given}" for --${flag}` }
-      words.push(`--${flag}=${on}`)
+      const isOn = inlineValue === undefined ? true : parseSwitch(inlineValue)
+      if (isOn === undefined)
+        return { args, positional: undefined, syntaxError: `invalid boolean value "${inlineValue}" for --${flag}` }
+      args.push(`--${flag}=${isOn}`)
       continue
     }
-    const value = given ?? argv[++at]
-    if (value === undefined) return { words, stray: undefined, problem: `flag needs an argument: --${flag}` }
-    words.push(`--${flag}=${value}`)
+    const value = inlineValue ?? argv[++at]
+    if (value === undefined) return { args, positional: undefined, syntaxError: `flag needs an argument: --${flag}` }
+    args.push(`--${flag}=${value}`)
   }
-  return { words, stray: undefined, problem: undefined }
+  return { args, positional: undefined, syntaxError: undefined }
 }

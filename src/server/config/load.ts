@@ -15,7 +15,7 @@ import { buildConfig } from './build.ts'
 import { validateConfig, validateSettings } from './checks.ts'
 import { parseCommandLine } from './command-line.ts'
 import type { Config } from './config.ts'
-import { FOLDER_FILE, FOLDER_KEY, parseConfigFile, parseOldConfigFile } from './config-file.ts'
+import { FOLDER_CONFIG_FILE, MEMBER_FOLDER_KEY, parseConfigFile, parseLegacyConfigFile } from './config-file.ts'
 import { type EnvironmentVariables, readEnvironment } from './environment.ts'
 import { normalizeSettings } from './normalize.ts'
 import { isSecuritySetting, OPTION_ROWS } from './options.ts'
@@ -37,36 +37,36 @@ const PACKAGE_DATA_DIR = '/var/lib/musterd'
 type ReadFile = (path: string) => string
 
 /** `warnings` are messages for the log, in no particular order. */
-export type LoadResult =
+export type ConfigLoadResult =
   | { readonly config: Config; readonly warnings: readonly string[] }
   | { readonly exit: ExitResult }
 
 /**
  * Loads the settings of a member.
  *
- * @param argv the words after the program's name
+ * @param argv the arguments after the program's name
  * @param env usually `process.env`
- * @param readFile the text of a file of options; throws when there is none.
+ * @param readFile returns the text of a config file, and throws if it is missing.
  */
 export function loadConfig(
   argv: readonly string[],
   env: EnvironmentVariables,
   readFile: ReadFile = readTextFile,
-): LoadResult {
-  const line = parseCommandLine(argv)
-  if (line.kind === 'help') return { exit: { code: 0, stdout: line.text } }
-  if (line.kind === 'version') return { exit: { code: 0, stdout: `musterd ${packageVersion()}\n` } }
-  if (line.kind === 'invalid') return { exit: usageFailure(line.status, line.message) }
+): ConfigLoadResult {
+  const commandLine = parseCommandLine(argv)
+  if (commandLine.kind === 'help') return { exit: { code: 0, stdout: commandLine.text } }
+  if (commandLine.kind === 'version') return { exit: { code: 0, stdout: `musterd ${packageVersion()}\n` } }
+  if (commandLine.kind === 'invalid') return { exit: usageFailure(commandLine.status, commandLine.message) }
   try {
     const variables = readEnvironment(env)
     const settings = new Map<string, OptionSetting>()
     for (const [flag, { variable, text }] of variables.settings) {
       settings.set(flag, { text, source: variable, fromFlag: false })
     }
-    for (const [flag, text] of line.flags) settings.set(flag, { text, source: `flag --${flag}`, fromFlag: true })
+    for (const [flag, text] of commandLine.flags) settings.set(flag, { text, source: `flag --${flag}`, fromFlag: true })
 
     const warnings = [
-      ...line.warnings,
+      ...commandLine.warnings,
       ...variables.warnings,
       ...addFile(settings, readFile),
       ...normalizeSettings(settings),
@@ -90,28 +90,28 @@ export function loadConfig(
 function addFile(settings: Map<string, OptionSetting>, readFile: ReadFile): readonly string[] {
   const file = settings.get('config-file')
   if (file !== undefined && file.text !== '') {
-    const path = isFolder(file.text) ? join(file.text, FOLDER_FILE) : file.text
+    const path = isFolder(file.text) ? join(file.text, FOLDER_CONFIG_FILE) : file.text
     const parsed = parseConfigFile(path, readOrFail({ ...file, text: path }, readFile))
     if (parsed.isMemberFolder === true) {
       addFolder(settings, parsed.settings, dirname(path))
       return parsed.warnings
     }
     for (const [flag, setting] of settings) throwIfSecurityIgnored(flag, setting, parsed.settings.get(flag), path)
-    const others = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
+    const ignoredSources = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
     settings.clear()
     for (const [flag, setting] of parsed.settings) settings.set(flag, setting)
-    return [...parsed.warnings, ...others.map((source) => `${source} is ignored: ${file.text} says everything`)]
+    return [...parsed.warnings, ...ignoredSources.map((source) => `${source} is ignored: ${file.text} says everything`)]
   }
-  const old = settings.get('config')
-  if (old === undefined || old.text === '') return []
-  const parsed = parseOldConfigFile(old.text, readOrFail(old, readFile))
+  const legacyFile = settings.get('config')
+  if (legacyFile === undefined || legacyFile.text === '') return []
+  const parsed = parseLegacyConfigFile(legacyFile.text, readOrFail(legacyFile, readFile))
   for (const [flag, setting] of parsed.settings) if (!settings.has(flag)) settings.set(flag, setting)
   return parsed.warnings
 }
 
 /**
- * A member's folder can be moved, so its paths are relative to it. Flags and `MUSTER_` variables override it. It overrides `ETCD_`
- * variables, since the image and the systemd unit keep their defaults in those.
+ * Adds the settings of a member's folder from `muster init`. The folder can be moved, so its paths are relative to it. Flags and `MUSTER_`
+ * variables override it. It overrides `ETCD_` variables, since the Docker image and the systemd unit keep their defaults in those.
  */
 function addFolder(
   settings: Map<string, OptionSetting>,
@@ -120,27 +120,27 @@ function addFolder(
 ): void {
   const paths = OPTION_ROWS.filter(([, { placeholder }]) => placeholder === 'FILE' || placeholder === 'DIR')
   settings.delete('config-file')
-  settings.set(FOLDER_KEY, { text: resolve(folder), source: folder, fromFlag: false })
+  settings.set(MEMBER_FOLDER_KEY, { text: resolve(folder), source: folder, fromFlag: false })
   for (const [flag, setting] of fileSettings) {
     const given = settings.get(flag)
     if (given?.source.startsWith('ETCD_') === false) continue
     const isPath = paths.some(([, option]) => option.flag === flag)
-    const winner = isPath ? { ...setting, text: resolve(folder, setting.text) } : setting
-    if (given !== undefined) throwIfSecurityIgnored(flag, given, winner, join(folder, FOLDER_FILE))
-    settings.set(flag, winner)
+    const fileSetting = isPath ? { ...setting, text: resolve(folder, setting.text) } : setting
+    if (given !== undefined) throwIfSecurityIgnored(flag, given, fileSetting, join(folder, FOLDER_CONFIG_FILE))
+    settings.set(flag, fileSetting)
   }
   if (!settings.has('data-dir')) settings.set('data-dir', { text: dataDirOf(folder), source: folder, fromFlag: false })
 }
 
-/** @param winner The file's setting that replaces `given`, if any. */
+/** @param fileSetting The setting that replaces `given`, if any. */
 function throwIfSecurityIgnored(
   flag: string,
   given: OptionSetting,
-  winner: OptionSetting | undefined,
+  fileSetting: OptionSetting | undefined,
   path: string,
 ): void {
-  if (!isSecuritySetting(flag, given.text) || given.text === winner?.text) return
-  if (parseSwitch(given.text) === true && parseSwitch(winner?.text ?? '') === true) return
+  if (!isSecuritySetting(flag, given.text) || given.text === fileSetting?.text) return
+  if (parseSwitch(given.text) === true && parseSwitch(fileSetting?.text ?? '') === true) return
   throw new LoadError(1, `${given.source} would be ignored beside ${path}: move it into that file, or remove it`)
 }
 
@@ -149,8 +149,10 @@ function throwIfSecurityIgnored(
  * directory.
  */
 function dataDirOf(folder: string): string {
-  const own = resolve(folder, 'data')
-  return own === '/etc/musterd/data' && !isFolder(own) && isFolder(PACKAGE_DATA_DIR) ? PACKAGE_DATA_DIR : own
+  const folderDataDir = resolve(folder, 'data')
+  return folderDataDir === '/etc/musterd/data' && !isFolder(folderDataDir) && isFolder(PACKAGE_DATA_DIR)
+    ? PACKAGE_DATA_DIR
+    : folderDataDir
 }
 
 function isFolder(path: string): boolean {

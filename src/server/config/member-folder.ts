@@ -1,7 +1,10 @@
-/** The files in a member's folder other than its options. `muster init`, a restore and the member all use them. */
+/**
+ * The files in a member's folder other than its config file. `muster init` writes one such folder for each member, with its options and
+ * certificates. A restore and the member use these files too.
+ */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ifMissing, replaceFile } from '../../platform/replace-file.ts'
+import { replaceFile, undefinedIfMissing } from '../../platform/replace-file.ts'
 import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
 import type { Config } from './config.ts'
 
@@ -14,7 +17,7 @@ export const FolderFile = {
    * Marks that the cluster has been bootstrapped. It is written on the member's machine and holds the cluster token, so it does not apply
    * to another cluster.
    */
-  founded: 'founded',
+  bootstrapMarker: 'founded',
 } as const
 
 /** Restrictions on which certificates from the peer CA are accepted on the peer port. */
@@ -35,7 +38,7 @@ export interface RootToken {
 /** @throws RangeError */
 export async function readRootToken({ folder, initialRootTokenHash }: Config): Promise<RootToken> {
   const path = join(folder ?? '', FolderFile.rootToken)
-  const bytes = folder === undefined ? undefined : await readBytesAsync(path).catch(ifMissing)
+  const bytes = folder === undefined ? undefined : await readBytesAsync(path).catch(undefinedIfMissing)
   if (bytes === undefined) return { hash: initialRootTokenHash, sinceMs: 0 }
   try {
     const { hash, sinceMs } = JSON.parse(decodeText(bytes)) as RootToken
@@ -49,7 +52,7 @@ export async function readRootToken({ folder, initialRootTokenHash }: Config): P
 /** Whether this folder's cluster has been bootstrapped before. */
 export async function isBootstrapped({ folder, initialClusterToken }: Config): Promise<boolean> {
   if (folder === undefined) return false
-  const bytes = await readBytesAsync(join(folder, FolderFile.founded)).catch(ifMissing)
+  const bytes = await readBytesAsync(join(folder, FolderFile.bootstrapMarker)).catch(undefinedIfMissing)
   return bytes?.toString().trim() === initialClusterToken
 }
 
@@ -61,7 +64,7 @@ export async function markBootstrapped(config: Config): Promise<boolean> {
     if (await isBootstrapped(config)) return true
     // Give the file the folder's owner, since root may run a restore on behalf of the member's user.
     const { uid, gid } = await stat(folder)
-    await replaceFile(join(folder, FolderFile.founded), `${initialClusterToken}\n`, {
+    await replaceFile(join(folder, FolderFile.bootstrapMarker), `${initialClusterToken}\n`, {
       isInternal: true,
       permissions: { mode: 0o644, uid, gid },
     })

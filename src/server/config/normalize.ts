@@ -2,8 +2,9 @@
  * Normalizes the settings before they are parsed: handles the obsolete etcd flags of `obsolete.ts`, and clamps limits that are outside
  * muster's bounds.
  */
+
+import { translateAddresses } from './legacy-addresses.ts'
 import { OBSOLETE_FLAGS } from './obsolete.ts'
-import { translateAddresses } from './old-addresses.ts'
 import { OPTIONS } from './options.ts'
 import { LoadError, type OptionSetting } from './settings.ts'
 import { parseSwitch } from './switch.ts'
@@ -15,7 +16,7 @@ import { parseSwitch } from './switch.ts'
 const CLAMPED_OPTIONS = [OPTIONS.maxRequestBytes, OPTIONS.quotaBackendBytes]
 
 /** etcd uses the default if these flags are empty, as happens in scripts with an unset variable. */
-const EMPTY_IS_NOT_GIVEN = ['cors', 'listen-metrics-urls', 'log-level']
+const UNSET_IF_EMPTY = ['cors', 'listen-metrics-urls', 'log-level']
 
 /** Leaves only muster's own options in `settings`. Returns the warnings. Throws a LoadError if continuing would do harm. */
 export function normalizeSettings(settings: Map<string, OptionSetting>): readonly string[] {
@@ -33,7 +34,7 @@ export function normalizeSettings(settings: Map<string, OptionSetting>): readonl
     else if (handling !== 'file') warnings.push(`${setting.source} is ignored: ${note}`)
     if (handling !== 'translated') settings.delete(flag)
   }
-  for (const flag of EMPTY_IS_NOT_GIVEN) if (settings.get(flag)?.text === '') settings.delete(flag)
+  for (const flag of UNSET_IF_EMPTY) if (settings.get(flag)?.text === '') settings.delete(flag)
   if (settings.get('initial-cluster')?.text === '' && (settings.has('discovery') || settings.has('discovery-srv'))) {
     settings.delete('initial-cluster')
   }

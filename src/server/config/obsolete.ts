@@ -19,52 +19,52 @@ export interface ObsoleteFlag {
   readonly harmlessValues: readonly string[]
 }
 
-const V3 = 'it concerns the v3 API, which muster does not have'
-const BACKEND = 'it concerns a database that muster does not have'
-const STANDBY = 'muster has no standby members'
-const LEVEL = 'use --log-level'
+const V3_NOTE = 'it concerns the v3 API, which muster does not have'
+const BACKEND_NOTE = 'it concerns a database that muster does not have'
+const STANDBY_NOTE = 'muster has no standby members'
+const LOG_LEVEL_NOTE = 'use --log-level'
 
 const ignoredValues: readonly (readonly [string, string])[] = [
-  ['auth-token', V3],
-  ['auth-token-ttl', V3],
-  ['auto-compaction-mode', V3],
-  ['auto-compaction-retention', V3],
-  ['backend-batch-interval', BACKEND],
-  ['backend-batch-limit', BACKEND],
-  ['backend-bbolt-freelist-type', BACKEND],
+  ['auth-token', V3_NOTE],
+  ['auth-token-ttl', V3_NOTE],
+  ['auto-compaction-mode', V3_NOTE],
+  ['auto-compaction-retention', V3_NOTE],
+  ['backend-batch-interval', BACKEND_NOTE],
+  ['backend-batch-limit', BACKEND_NOTE],
+  ['backend-bbolt-freelist-type', BACKEND_NOTE],
   ['bcrypt-cost', 'passwords are hashed by scrypt'],
-  ['cluster-active-size', STANDBY],
-  ['cluster-remove-delay', STANDBY],
-  ['cluster-sync-interval', STANDBY],
+  ['cluster-active-size', STANDBY_NOTE],
+  ['cluster-remove-delay', STANDBY_NOTE],
+  ['cluster-sync-interval', STANDBY_NOTE],
   ['cpuprofile', 'it belongs to the profiler of Go'],
-  ['experimental-auto-compaction-retention', V3],
-  ['experimental-backend-bbolt-freelist-type', BACKEND],
-  ['experimental-compact-hash-check-time', V3],
-  ['experimental-compaction-batch-limit', V3],
-  ['experimental-compaction-sleep-interval', V3],
+  ['experimental-auto-compaction-retention', V3_NOTE],
+  ['experimental-backend-bbolt-freelist-type', BACKEND_NOTE],
+  ['experimental-compact-hash-check-time', V3_NOTE],
+  ['experimental-compaction-batch-limit', V3_NOTE],
+  ['experimental-compaction-sleep-interval', V3_NOTE],
   ['experimental-corrupt-check-time', 'muster always checks entries by a checksum'],
-  ['experimental-downgrade-check-time', V3],
+  ['experimental-downgrade-check-time', V3_NOTE],
   ['experimental-enable-v2v3', 'muster stores v2 keys directly'],
-  ['experimental-grpc-addr', V3],
+  ['experimental-grpc-addr', V3_NOTE],
   ['experimental-max-learners', 'new members vote as soon as they have caught up'],
   ['experimental-warning-apply-duration', 'see the metrics'],
-  ['experimental-warning-unary-request-duration', V3],
-  ['experimental-watch-progress-notify-interval', V3],
+  ['experimental-warning-unary-request-duration', V3_NOTE],
+  ['experimental-watch-progress-notify-interval', V3_NOTE],
   ['graphite-host', 'metrics are served at /metrics'],
-  ['grpc-keepalive-interval', V3],
-  ['grpc-keepalive-min-time', V3],
-  ['grpc-keepalive-timeout', V3],
+  ['grpc-keepalive-interval', V3_NOTE],
+  ['grpc-keepalive-min-time', V3_NOTE],
+  ['grpc-keepalive-timeout', V3_NOTE],
   ['http-read-timeout', 'muster has fixed timeouts for requests'],
   ['http-write-timeout', 'muster has fixed timeouts for requests'],
-  ['log-package-levels', LEVEL],
+  ['log-package-levels', LOG_LEVEL_NOTE],
   ['log-rotation-config-json', 'leave rotation to the system'],
   ['logger', 'use --log-format'],
   ['max-cluster-size', 'members are those in --initial-cluster, and those that you add'],
-  ['max-concurrent-streams', V3],
+  ['max-concurrent-streams', V3_NOTE],
   ['max-result-buffer', 'it belongs to channels of Go'],
   ['max-retry-attempts', 'members are dialled until they answer'],
   ['max-snapshots', 'muster keeps no snapshot files'],
-  ['max-txn-ops', V3],
+  ['max-txn-ops', V3_NOTE],
   ['max-wals', 'muster trims its write-ahead log by itself'],
   ['metrics', 'all metrics are served'],
   ['peer-election-timeout', 'use --election-timeout'],
@@ -79,16 +79,16 @@ const ignoredSwitches: readonly (readonly [string, string])[] = [
   ['enable-log-rotation', 'leave rotation to the system'],
   ['enable-pprof', 'it belongs to the profiler of Go'],
   ['enable-v2', 'v2 is always served'],
-  ['experimental-compact-hash-check-enabled', V3],
-  ['experimental-enable-lease-checkpoint', V3],
+  ['experimental-compact-hash-check-enabled', V3_NOTE],
+  ['experimental-enable-lease-checkpoint', V3_NOTE],
   ['experimental-initial-corrupt-check', 'muster always checks entries by a checksum'],
-  ['experimental-memory-mlock', BACKEND],
+  ['experimental-memory-mlock', BACKEND_NOTE],
   [
     'experimental-peer-skip-client-san-verification',
     'muster does not compare the addresses of connecting members with their certificates',
   ],
-  ['experimental-txn-mode-write-with-shared-buffer', V3],
-  ['experimental-v3demo', V3],
+  ['experimental-txn-mode-write-with-shared-buffer', V3_NOTE],
+  ['experimental-v3demo', V3_NOTE],
   ['f', 'to start again from nothing, remove the data directory'],
   ['force', 'to start again from nothing, remove the data directory'],
   ['initial-election-tick-advance', 'a member hears its leader as soon as it starts'],
@@ -97,9 +97,9 @@ const ignoredSwitches: readonly (readonly [string, string])[] = [
   ['socket-reuse-address', 'muster always reuses addresses'],
   ['socket-reuse-port', 'a port belongs to one member'],
   ['unsafe-no-fsync', 'muster always syncs a write before it acknowledges it'],
-  ['v', LEVEL],
-  ['vv', LEVEL],
-  ['vvv', LEVEL],
+  ['v', LOG_LEVEL_NOTE],
+  ['vv', LOG_LEVEL_NOTE],
+  ['vvv', LOG_LEVEL_NOTE],
 ]
 
 const renamed: readonly (readonly [string, string])[] = [['log-output', 'log-outputs']]
@@ -122,10 +122,11 @@ const files: readonly (readonly [string, string])[] = [
   ['config', 'a TOML file as etcd 0.4 reads it; flags and variables override it'],
 ]
 
-const SECOND_CLUSTER = 'going on would found a second cluster beside theirs: name all members with --initial-cluster'
+const SECOND_CLUSTER_NOTE =
+  'going on would found a second cluster beside theirs: name all members with --initial-cluster'
 const refused: readonly (readonly [flag: string, note: string, harmlessValues: readonly string[]])[] = [
-  ['peers', SECOND_CLUSTER, []],
-  ['peers-file', SECOND_CLUSTER, []],
+  ['peers', SECOND_CLUSTER_NOTE, []],
+  ['peers-file', SECOND_CLUSTER_NOTE, []],
   ['tls-min-version', 'muster always accepts TLS 1.2 and 1.3', ['TLS1.2']],
   ['tls-max-version', 'muster always accepts TLS 1.2 and 1.3', ['TLS1.3']],
 ]

@@ -3,7 +3,7 @@
  * `options.ts`.
  */
 
-/** How the text of a value is read; see `values.ts`. */
+/** Selects the parser for an option's value in `values.ts`. A `switch` is a boolean, and an `output` is a log destination. */
 export type OptionKind = 'name' | 'text' | 'output' | 'list' | 'integer' | 'switch' | 'choice' | 'urls' | 'cluster'
 
 /** The groups of options, with their titles in `--help`. */
@@ -24,20 +24,20 @@ export const GROUP_TITLES = {
 } as const
 export type OptionGroup = keyof typeof GROUP_TITLES
 
-/** One option. `fallback` is the default as a user would type it, and is parsed like any other value. */
+/** One option. `defaultValue` is the default as a user would type it, and is parsed like any other value. */
 export interface Option {
   /** Without dashes. The environment variables derive from it: `MUSTER_` or `ETCD_`, then upper case with underscores. */
   readonly flag: string
   readonly kind: OptionKind
   readonly group: OptionGroup
-  /** What `--help` shows in place of the value. */
+  /** The text that `--help` shows in place of the value. */
   readonly placeholder: string
   /** Unit of a number. */
   readonly unit?: 'milliseconds' | 'entries' | 'events' | 'bytes' | 'connections' | 'watchers' | 'requests'
   /** The default value. Empty means not set. */
-  readonly fallback: string
-  /** Shown instead of `fallback` if the default depends on other options. */
-  readonly fallbackNote?: string
+  readonly defaultValue: string
+  /** Shown instead of `defaultValue` if the default depends on other options. */
+  readonly defaultNote?: string
   /** The inclusive bounds of a number. */
   readonly min?: number
   readonly max?: number
@@ -57,6 +57,6 @@ export function optionGroup<const Rows extends Record<string, Omit<Option, 'grou
 }
 
 /** The environment variable of a flag under one of the two prefixes. */
-export function variableOf(flag: string, prefix: 'MUSTER_' | 'ETCD_'): string {
+export function environmentVariableOf(flag: string, prefix: 'MUSTER_' | 'ETCD_'): string {
   return prefix + flag.toUpperCase().replaceAll('-', '_')
 }

@@ -18,8 +18,8 @@ const LOOPBACK_BY_HOST: Readonly<Record<string, string>> = {
  * Overrides the environment variable.
  */
 export function ownClientUrl(env: EnvironmentVariables, urls?: string): string {
-  const { flag, fallback } = OPTIONS.listenClientUrls
-  const text = urls ?? readEnvironment(env).settings.get(flag)?.text ?? fallback
+  const { flag, defaultValue } = OPTIONS.listenClientUrls
+  const text = urls ?? readEnvironment(env).settings.get(flag)?.text ?? defaultValue
   const [first] = parseEndpoints(text)
   if (first === undefined) throw new RangeError(`no URL in "${text}"`)
   const host = LOOPBACK_BY_HOST[first.host] ?? (first.host.includes(':') ? `[${first.host}]` : first.host)

@@ -38,7 +38,7 @@ export function readSetting<K extends OptionKind>(
   option: Option & { readonly kind: K },
 ): OptionValueByKind[K] {
   const setting = settings.get(option.flag)
-  if (setting === undefined) return parseValue(option, option.fallback)
+  if (setting === undefined) return parseValue(option, option.defaultValue)
   try {
     return parseValue(option, trimValue(setting.text))
   } catch (error) {

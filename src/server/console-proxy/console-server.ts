@@ -13,7 +13,7 @@ import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import { consoleRoutes } from '../../http/muster/console.ts'
-import { send, sendEarly, sendNotFound, TEXT_PAIRS } from '../../http/response/send.ts'
+import { send, sendAndClose, sendNotFound, TEXT_HEADERS } from '../../http/response/send.ts'
 import { baseApp } from '../../http/routing/base-app.ts'
 import type { Log } from '../../platform/logger.ts'
 import { collectBody } from '../proxy/body.ts'
@@ -21,7 +21,7 @@ import { UpstreamCluster, type UpstreamTlsPem } from './upstream-cluster.ts'
 
 /** The clients are browsers, and each tab holds a few watches. */
 const LIMITS = { ...HTTP_LIMITS, connectionsMax: 1_000 }
-const CLUSTERS = '/clusters/'
+const CLUSTERS_PATH = '/clusters/'
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 export interface ConsoleCluster {
@@ -42,7 +42,7 @@ export interface ConsoleServerOptions {
 /** Serves the console, and proxies its API requests to each cluster below `/clusters/NAME/`. */
 export class ConsoleServer {
   readonly #clusters: ReadonlyMap<string, UpstreamCluster>
-  readonly #bodyBytes = new SharedLimit(LIMITS.bodiesBytesMax)
+  readonly #bodyBudget = new SharedLimit(LIMITS.bodiesBytesMax)
   readonly #log: Log
   readonly #app = baseApp()
   #listeners: Listeners | undefined
@@ -56,7 +56,7 @@ export class ConsoleServer {
       mode: 'on',
       folder,
       // Relative to `/muster/console/`, so that it also works behind a proxy that adds a path prefix.
-      clusters: clusters.map(({ name }) => ({ name, base: `../..${CLUSTERS}${encodeURIComponent(name)}/` })),
+      clusters: clusters.map(({ name }) => ({ name, base: `../..${CLUSTERS_PATH}${encodeURIComponent(name)}/` })),
     })
   }
 
@@ -88,7 +88,7 @@ export class ConsoleServer {
       return
     }
     if (!isAllowedOrigin(request, hosts)) {
-      sendEarly(response, 403, TEXT_PAIRS, 'only pages of this console may ask for this\n')
+      sendAndClose(response, 403, TEXT_HEADERS, 'only pages of this console may ask for this\n')
       return
     }
     const cluster = this.#clusters.get(name)
@@ -102,17 +102,17 @@ export class ConsoleServer {
   }
 
   #forward(cluster: UpstreamCluster, request: IncomingMessage, response: ServerResponse): void {
-    collectBody(request, LIMITS.bodyBytesMax, this.#bodyBytes, (result) => {
-      if ('fault' in result) {
+    collectBody(request, LIMITS.bodyBytesMax, this.#bodyBudget, (result) => {
+      if ('rejection' in result) {
         const [status, why] =
-          result.fault === 'too large'
+          result.rejection === 'too large'
             ? [413, `the body of this request is too large: at most ${LIMITS.bodyBytesMax} bytes are allowed`]
             : [503, 'too many request bodies at a time (bodiesBytesMax reached): try again shortly']
-        send(response, status, TEXT_PAIRS, `${why}\n`)
+        send(response, status, TEXT_HEADERS, `${why}\n`)
         return
       }
       const { body } = result
-      const release = (): void => this.#bodyBytes.release(request.socket, body?.length ?? 0)
+      const release = (): void => this.#bodyBudget.release(request.socket, body?.length ?? 0)
       if (response.destroyed) release()
       else {
         response.once('close', release)
@@ -131,7 +131,7 @@ function isAllowedOrigin({ headers }: IncomingMessage, hosts: readonly string[])
   if (headers.accept?.includes('text/html')) return false
   const site = headers['sec-fetch-site']
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return false
-  // Browsers send `Sec-Fetch-Site` only to loopback and over TLS, so check `StateOrigin` too.
+  // Browsers send `Sec-Fetch-Site` only to loopback and over TLS, so check `Origin` too.
   if (headers.origin === undefined || headers.origin.replace(/^https?:\/\//, '') === headers.host) return true
   // A proxy has replaced Host, so the check against DNS rebinding has not seen the name that the browser used.
   const name = consoleHostOf(headers)?.replace(/^\[(.*)\]$/, '$1')

@@ -22,8 +22,8 @@ export interface UpstreamTlsPem {
 }
 
 /** The connect timeout, the timeout for response headers (except for watches), and how long a failed member is skipped. */
-const DIAL_MS_MAX = 3_000
-const RESPONSE_MS_MAX = 15_000
+const CONNECT_TIMEOUT_MS = 3_000
+const RESPONSE_TIMEOUT_MS = 15_000
 const FAILURE_WAIT_MS = 5_000
 /** The timeout of a health probe, and the interval between probes. The members may be far away. */
 const PROBE_MS = 3_000
@@ -33,37 +33,37 @@ const FORWARDED_HEADERS = new Set(['accept', 'authorization', 'content-type', 'c
 export class UpstreamCluster {
   readonly #endpoints: EndpointSelector
   readonly #upstreams: Upstreams
-  readonly #port: ProxyContext
+  readonly #context: ProxyContext
   readonly #failover: Failover
 
   constructor(urls: readonly string[], tls: UpstreamTlsPem, log: Log) {
     this.#endpoints = new EndpointSelector(urls, () => FAILURE_WAIT_MS)
-    let trust: ConnectionOptions | undefined
+    let tlsOptions: ConnectionOptions | undefined
     this.#upstreams = new Upstreams({
-      dialMsMax: DIAL_MS_MAX,
-      writeMsMax: 0,
-      readMsMax: 0,
+      dialTimeoutMs: CONNECT_TIMEOUT_MS,
+      writeTimeoutMs: 0,
+      readTimeoutMs: 0,
       tls: {
         connectOptions: () => {
-          trust ??= verifyingOptions(tls)
-          return trust
+          tlsOptions ??= verifyingOptions(tls)
+          return tlsOptions
         },
       },
     })
-    this.#port = {
+    this.#context = {
       proxyId: 'console',
-      responseMsMax: RESPONSE_MS_MAX,
+      responseTimeoutMs: RESPONSE_TIMEOUT_MS,
       dispatcherFor: (url) => this.#upstreams.dispatcherFor(url).compose(withApiHeaders),
       onMemberSuccess: (url) => this.#endpoints.markHealthy(url),
       onMemberFailure: (url, error) => {
         if (this.#endpoints.markFailed(url)) log.warn({ url, reason: error.message }, 'a member could not be reached')
       },
-      cors: () => [],
+      corsHeaders: () => [],
       onFinished: () => {},
     }
     this.#failover = new Failover({
       endpoints: this.#endpoints,
-      port: this.#port,
+      context: this.#context,
       isGiven: () => true,
       probeMs: PROBE_MS,
       log,
@@ -72,10 +72,13 @@ export class UpstreamCluster {
 
   /** Forwards a request, and streams the response back. */
   forward(request: IncomingMessage, response: ServerResponse, body: Buffer | undefined): void {
-    const available = this.#failover.available()
+    const available = this.#failover.availableUrls()
     // A user is waiting, so if all members have failed, try them all again instead of failing at once.
     const urls = available.length === 0 ? this.#endpoints.all : available
-    this.#failover.run(new ProxiedRequest(this.#port, request, response, body, urls, isWatchRequest(request)), response)
+    this.#failover.run(
+      new ProxiedRequest(this.#context, request, response, body, urls, isWatchRequest(request)),
+      response,
+    )
   }
 
   close(): Promise<void> {

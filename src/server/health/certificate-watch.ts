@@ -1,5 +1,5 @@
 /** Warns before a certificate of this member expires, and when its files cannot be used. */
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { MemberContext } from '../context.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
@@ -11,20 +11,20 @@ export function watchCertificates({ tls, stopping }: MemberContext, alarms: Pick
     alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, Date.now()))
     alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.problem ?? tls.client?.problem)
   }
-  every(POLL_INTERVAL_MS, stopping, check)
+  runEvery(POLL_INTERVAL_MS, stopping, check)
   check()
 }
 
 function warningOf(tls: MemberTls, nowMs: number): string | undefined {
   const expiring = (['client', 'peer'] as const).flatMap((side) => {
     const expiry = tls[side]?.expiry
-    if (expiry === undefined || nowMs < expiry.warningMs) return []
-    const time = new Date(expiry.toMs).toISOString().replace(/T(.{5}).*/, ' $1 UTC')
+    if (expiry === undefined || nowMs < expiry.warnFromMs) return []
+    const time = new Date(expiry.expiresMs).toISOString().replace(/T(.{5}).*/, ' $1 UTC')
     return [
-      `the ${expiry.isOfCa ? 'CA' : 'certificate'} of the ${side} port ${expiry.toMs > nowMs ? 'expires' : 'has expired'} at ${time}`,
+      `the ${expiry.isCa ? 'CA' : 'certificate'} of the ${side} port ${expiry.expiresMs > nowMs ? 'expires' : 'has expired'} at ${time}`,
     ]
   })
   if (expiring.length === 0) return undefined
-  const step = expiring.some((text) => text.startsWith('the CA')) ? '--replace-ca trust' : '--renew'
-  return `${expiring.join(', and ')}. Replace the files, which needs no restart; after muster init, run muster init ${step}`
+  const initFlag = expiring.some((text) => text.startsWith('the CA')) ? '--replace-ca trust' : '--renew'
+  return `${expiring.join(', and ')}. Replace the files, which needs no restart; after muster init, run muster init ${initFlag}`
 }

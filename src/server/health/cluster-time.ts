@@ -12,9 +12,9 @@ import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Clock } from '../../replica/ports.ts'
 
 /** Smaller differences are ignored. NTP keeps clocks far closer, but a busy machine responds late. */
-const DIFFERENCE_MS_MAX = 1_000
+const SKEW_TOLERANCE_MS = 1_000
 /** If the wall clock moves this much relative to monotonic time, it was set. */
-const STEP_MS = 100
+const CLOCK_STEP_MS_MIN = 100
 
 export class ClusterTime {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'wallMs'>
@@ -39,7 +39,7 @@ export class ClusterTime {
 
   /** How far the cluster's time is ahead of this member's wall clock. 0 if this member's clock is within the tolerance. */
   get aheadMs(): number {
-    if (Math.abs(this.#originMs() - this.#lastOriginMs) > STEP_MS) this.#recompute()
+    if (Math.abs(this.#originMs() - this.#lastOriginMs) > CLOCK_STEP_MS_MIN) this.#recompute()
     return this.#aheadMs
   }
 
@@ -60,24 +60,24 @@ export class ClusterTime {
   }
 
   #recompute(): void {
-    const own = this.#originMs()
-    this.#lastOriginMs = own
-    const clocks = [own, ...this.#peerOriginsMs.values()]
+    const ownOriginMs = this.#originMs()
+    this.#lastOriginMs = ownOriginMs
+    const originsMs = [ownOriginMs, ...this.#peerOriginsMs.values()]
     // Assume that unknown clocks agree with ours. Otherwise the first member to reply would decide alone.
-    while (clocks.length <= this.#peerCount) clocks.push(own)
-    clocks.sort((a, b) => a - b)
+    while (originsMs.length <= this.#peerCount) originsMs.push(ownOriginMs)
+    originsMs.sort((a, b) => a - b)
     // With an even count, take the later median. A dead battery sets a clock back, and with the later time no client mistakes a live key
     // for expired.
-    const aheadMs = (clocks[clocks.length >> 1] as number) - own
-    const isOff = Math.abs(aheadMs) > DIFFERENCE_MS_MAX
-    this.#aheadMs = isOff ? aheadMs : 0
+    const aheadMs = (originsMs[originsMs.length >> 1] as number) - ownOriginMs
+    const isSkewed = Math.abs(aheadMs) > SKEW_TOLERANCE_MS
+    this.#aheadMs = isSkewed ? aheadMs : 0
     this.#onChange(this.#aheadMs)
-    if (!isOff) this.#alarms.clear('MUSTER_CLOCK_DIFFERS')
+    if (!isSkewed) this.#alarms.clear('MUSTER_CLOCK_DIFFERS')
     else {
-      const by = `${formatApproximate(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'behind' : 'ahead of'}`
+      const offsetText = `${formatApproximate(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'behind' : 'ahead of'}`
       this.#alarms.warn(
         'MUSTER_CLOCK_DIFFERS',
-        `the clock of this member is ${by} those of the others: check NTP. Keys still expire on time, and clients are shown the time of the others`,
+        `the clock of this member is ${offsetText} those of the others: check NTP. Keys still expire on time, and clients are shown the time of the others`,
       )
     }
   }

@@ -4,25 +4,25 @@
  * Data are comparable only at the same log index, and writes never pause. So the leader picks an index slightly in the future, and each
  * member captures references to its tree at the moment it has applied that index.
  *
- * `tree-digests.ts` computes the digests, `consistency-verdict.ts` evaluates them, and `peer/comparison.ts` defines the messages.
+ * `tree-digests.ts` computes the digests, `consistency-result.ts` evaluates them, and `peer/comparison.ts` defines the messages.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
 import { PeerClient } from '../../peer/client.ts'
-import type { ComparisonPort, ComparisonResult, DigestAtIndex, DigestUnavailable } from '../../peer/comparison.ts'
+import type { ComparisonHandlers, ComparisonResult, DigestAtIndex, DigestUnavailable } from '../../peer/comparison.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { ReplicaMembers } from '../../replica/membership/members.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { describeMismatch, effectiveResult, groupByDigest, suspectMembers } from './consistency-verdict.ts'
+import { describeMismatch, effectiveResult, groupByDigest, suspectMembers } from './consistency-result.ts'
 import { type OwnDigest, TreeDigests } from './tree-digests.ts'
 
 /** The intervals and the timeout of the consistency check. */
-export interface ComparisonSchedule {
+export interface ConsistencyCheckSchedule {
   /** How often the leader checks whether a comparison is due. */
   readonly pollIntervalMs: number
   /** The minimum time between two comparisons. */
@@ -33,7 +33,7 @@ export interface ComparisonSchedule {
   readonly timeoutMs: number
 }
 
-export const COMPARISON_SCHEDULE: ComparisonSchedule = {
+export const DEFAULT_CHECK_SCHEDULE: ConsistencyCheckSchedule = {
   pollIntervalMs: 5_000,
   intervalMs: 180_000,
   afterJoinIntervalMs: 10_000,
@@ -44,8 +44,8 @@ export const COMPARISON_SCHEDULE: ComparisonSchedule = {
  * A comparison that took one second of CPU is followed by 200 s without one, which limits the cost to 0.5%. After a member joins, the limit
  * is 5%.
  */
-const INTERVAL_PER_COST = 200
-const AFTER_JOIN_INTERVAL_PER_COST = 20
+const INTERVAL_COST_FACTOR = 200
+const AFTER_JOIN_COST_FACTOR = 20
 
 /** How far in the future the first chosen index lies. It doubles with each attempt. */
 const LOOKAHEAD_MS = 500
@@ -62,36 +62,36 @@ export interface ConsistencyCheckParts {
   readonly tls: PeerTls | undefined
   readonly clock: Clock
   readonly log: Log
-  readonly schedule: ComparisonSchedule
+  readonly schedule: ConsistencyCheckSchedule
 }
 
 interface CollectedDigests {
   readonly index: number
-  readonly own: OwnDigest
-  readonly others: ReadonlyMap<MemberId, DigestAtIndex>
+  readonly ownDigest: OwnDigest
+  readonly peerDigests: ReadonlyMap<MemberId, DigestAtIndex>
 }
 
-export class ConsistencyCheck implements ComparisonPort {
+export class ConsistencyCheck implements ComparisonHandlers {
   readonly #parts: ConsistencyCheckParts
   readonly #digests: TreeDigests
   readonly #shutdown = new AbortController()
   /** When each member was last included in a comparison, whether or not it replied. */
-  readonly #comparedMs = new Map<MemberId, number>()
+  readonly #lastComparedMs = new Map<MemberId, number>()
   #isComparing = false
   /** When the last comparison ended, and how much time it took on this thread. */
-  #lastMs: number
+  #lastEndedMs: number
   #costMs = 0
   #result: ComparisonResult | undefined
 
   constructor(parts: ConsistencyCheckParts) {
     this.#parts = parts
     this.#digests = new TreeDigests(parts.replica.store)
-    this.#lastMs = parts.clock.monotonicMs()
+    this.#lastEndedMs = parts.clock.monotonicMs()
   }
 
   /** Starts polling. Comparisons run only while this member is the leader. */
   start(): void {
-    every(this.#parts.schedule.pollIntervalMs, this.#shutdown.signal, () => this.#poll())
+    runEvery(this.#parts.schedule.pollIntervalMs, this.#shutdown.signal, () => this.#poll())
   }
 
   /** Aborts any comparison in progress. */
@@ -103,20 +103,20 @@ export class ConsistencyCheck implements ComparisonPort {
   // Handlers for the leader's requests
 
   async digestAt(index: number, signal: AbortSignal): Promise<DigestAtIndex | DigestUnavailable> {
-    const own = await this.#digests.at(index, this.#parts.schedule.timeoutMs, signal)
-    if (typeof own === 'string') return own
-    const { digest, landmarks } = own
-    return { index, digest, spacing: landmarks.spacing, sums: landmarks.sums }
+    const ownDigest = await this.#digests.digestAt(index, this.#parts.schedule.timeoutMs, signal)
+    if (typeof ownDigest === 'string') return ownDigest
+    const { digest, checksumSamples } = ownDigest
+    return { index, digest, spacing: checksumSamples.spacing, sums: checksumSamples.sums }
   }
 
-  onComparisonResult(verdict: ComparisonResult): void {
+  onComparisonResult(result: ComparisonResult): void {
     const { replica, clock } = this.#parts
-    this.#lastMs = clock.monotonicMs()
-    for (const id of verdict.groups.flat()) this.#comparedMs.set(id, this.#lastMs)
+    this.#lastEndedMs = clock.monotonicMs()
+    for (const id of result.groups.flat()) this.#lastComparedMs.set(id, this.#lastEndedMs)
     // A result that does not include this member is not evidence about its data.
-    if (!verdict.groups.flat().includes(replica.id)) return
-    this.#result = verdict
-    this.#updateAlarm(suspectMembers(verdict, this.#voters).includes(replica.id))
+    if (!result.groups.flat().includes(replica.id)) return
+    this.#result = result
+    this.#updateAlarm(suspectMembers(result, this.#voters).includes(replica.id))
   }
 
   // On the leader
@@ -125,14 +125,14 @@ export class ConsistencyCheck implements ComparisonPort {
     if (this.#isComparing || !this.#isDue()) return
     this.#isComparing = true
     const { clock, log } = this.#parts
-    const workedMs = this.#digests.workedMs
+    const workedMs = this.#digests.busyMs
     try {
       await this.#compare()
     } catch (error) {
       if (!this.#shutdown.signal.aborted) log.debug({ err: error }, 'members could not be compared this time')
     }
-    this.#costMs = this.#digests.workedMs - workedMs
-    this.#lastMs = clock.monotonicMs()
+    this.#costMs = this.#digests.busyMs - workedMs
+    this.#lastEndedMs = clock.monotonicMs()
     this.#isComparing = false
   }
 
@@ -141,12 +141,12 @@ export class ConsistencyCheck implements ComparisonPort {
     if (replica.roleView.role !== 'leader') return false
     const followers = this.#activeFollowers()
     const hasNewConnection = transport.status().some(({ id, connectedSinceMs }) => {
-      return followers.includes(id) && (connectedSinceMs ?? 0) > (this.#comparedMs.get(id) ?? 0)
+      return followers.includes(id) && (connectedSinceMs ?? 0) > (this.#lastComparedMs.get(id) ?? 0)
     })
     const intervalMs = hasNewConnection
-      ? Math.max(schedule.afterJoinIntervalMs, this.#costMs * AFTER_JOIN_INTERVAL_PER_COST)
-      : Math.max(schedule.intervalMs, this.#costMs * INTERVAL_PER_COST)
-    return clock.monotonicMs() - this.#lastMs >= intervalMs
+      ? Math.max(schedule.afterJoinIntervalMs, this.#costMs * AFTER_JOIN_COST_FACTOR)
+      : Math.max(schedule.intervalMs, this.#costMs * INTERVAL_COST_FACTOR)
+    return clock.monotonicMs() - this.#lastEndedMs >= intervalMs
   }
 
   /** The followers that are replicating normally. Others could not reply in time, and the check is not urgent. */
@@ -162,20 +162,20 @@ export class ConsistencyCheck implements ComparisonPort {
     const peers = followers.map((id) => new PeerClient(id, remotes.get(id) ?? [], this.#parts))
     try {
       const collected = await this.#collectDigests(peers)
-      for (const id of followers) this.#comparedMs.set(id, clock.monotonicMs())
+      for (const id of followers) this.#lastComparedMs.set(id, clock.monotonicMs())
       if (collected === undefined) return
-      const { index, own, others } = collected
-      const digests = new Map([[replica.id, own.digest]])
-      for (const [id, { digest }] of others) digests.set(id, digest)
-      const verdict = groupByDigest(index, digests)
-      log.debug({ index, groups: verdict.groups }, 'compared the data of members')
+      const { index, ownDigest, peerDigests } = collected
+      const digests = new Map([[replica.id, ownDigest.digest]])
+      for (const [id, { digest }] of peerDigests) digests.set(id, digest)
+      const result = groupByDigest(index, digests)
+      log.debug({ index, groups: result.groups }, 'compared the data of members')
       const effective = effectiveResult(
         this.#result,
-        verdict,
+        result,
         this.#voters,
         (id) => replica.store.members.get(id) !== undefined,
       )
-      if (effective === verdict) this.#logDivergentRanges(collected)
+      if (effective === result) this.#logDivergentRanges(collected)
       this.#result = effective
       this.#updateAlarm(true)
       await Promise.all(peers.map((peer) => peer.sendComparisonResult(effective)))
@@ -201,8 +201,8 @@ export class ConsistencyCheck implements ComparisonPort {
     const startMs = clock.monotonicMs()
     await wait(SAMPLE_MS, undefined, { signal: this.#shutdown.signal })
     const { lastIndex } = replica.status()
-    const perMs = (lastIndex - before) / (clock.monotonicMs() - startMs)
-    return lastIndex + Math.ceil(perMs * lookaheadMs)
+    const entriesPerMs = (lastIndex - before) / (clock.monotonicMs() - startMs)
+    return lastIndex + Math.ceil(entriesPerMs * lookaheadMs)
   }
 
   /** Returns undefined if a member had already passed the index, or the log did not reach it. All hashing is then aborted. */
@@ -214,14 +214,14 @@ export class ConsistencyCheck implements ComparisonPort {
     const { clock, log, schedule } = this.#parts
     const abortController = new AbortController()
     const signal = AbortSignal.any([abortController.signal, this.#shutdown.signal])
-    let isMissed = false
-    const others = new Map<MemberId, DigestAtIndex>()
+    let wasIndexPassed = false
+    const peerDigests = new Map<MemberId, DigestAtIndex>()
     const requests = members.map(async (member) => {
       try {
-        const reply = await member.digestAt(index, signal)
-        if (typeof reply !== 'string') others.set(member.id, reply)
+        const reply = await member.fetchDigest(index, signal)
+        if (typeof reply !== 'string') peerDigests.set(member.id, reply)
         else if (reply === 'passed') {
-          isMissed = true
+          wasIndexPassed = true
           abortController.abort()
         }
       } catch (error) {
@@ -231,14 +231,14 @@ export class ConsistencyCheck implements ComparisonPort {
     let timeout: NodeJS.Timeout | undefined
     try {
       const startMs = clock.monotonicMs()
-      const own = await this.#digests.at(index, 4 * lookaheadMs, signal)
-      if (typeof own === 'string') return undefined
+      const ownDigest = await this.#digests.digestAt(index, 4 * lookaheadMs, signal)
+      if (typeof ownDigest === 'string') return undefined
       const tookMs = clock.monotonicMs() - startMs
       timeout = setTimeout(() => abortController.abort(), schedule.timeoutMs + tookMs).unref()
       await Promise.all(requests)
-      return isMissed ? undefined : { index, own, others }
+      return wasIndexPassed ? undefined : { index, ownDigest, peerDigests }
     } catch (error) {
-      if (isMissed) return undefined
+      if (wasIndexPassed) return undefined
       throw error
     } finally {
       clearTimeout(timeout)
@@ -255,20 +255,20 @@ export class ConsistencyCheck implements ComparisonPort {
   /** @param isAffected This member is the leader, or its own data are suspect. */
   #updateAlarm(isAffected: boolean): void {
     const { alarms, store } = this.#parts.replica
-    const verdict = this.#result
-    if (!isAffected || verdict === undefined || verdict.groups.length === 1) {
+    const result = this.#result
+    if (!isAffected || result === undefined || result.groups.length === 1) {
       alarms.clear('MUSTER_DATA_DIFFERS')
       return
     }
     const nameOf = (id: MemberId): string => store.members.get(id)?.name || id
-    alarms.raise('MUSTER_DATA_DIFFERS', describeMismatch(verdict, this.#voters, nameOf))
+    alarms.raise('MUSTER_DATA_DIFFERS', describeMismatch(result, this.#voters, nameOf))
   }
 
   /** Key names go only to the log, because alarms are shown to clients that may not read every key. */
-  #logDivergentRanges({ index, own, others }: CollectedDigests): void {
-    for (const [id, other] of others) {
-      if (other.digest === own.digest) continue
-      const { after, upTo } = own.landmarks.findDivergence(other)
+  #logDivergentRanges({ index, ownDigest, peerDigests }: CollectedDigests): void {
+    for (const [id, other] of peerDigests) {
+      if (other.digest === ownDigest.digest) continue
+      const { after, upTo } = ownDigest.checksumSamples.findDivergence(other)
       const fields = { index, member: id, after, upTo }
       this.#parts.log.error(
         fields,

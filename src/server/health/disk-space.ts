@@ -1,15 +1,17 @@
 /**
- * Monitors this member's disk space, derives the stage and the write allowance, and raises the low-space warning.
+ * Monitors this member's disk space, and raises the low-space warning. It derives the capacity stage (ample, low, full, out) and the write
+ * allowance (all writes, small ones, or only deletes). The reserve is the part of the disk that should stay free for checkpoints and
+ * compactions.
  *
  * It also triggers compactions, since LevelDB keeps the bytes of deleted keys until it happens to rewrite their tables. The thresholds are
  * in `disk-space-rules.ts` and `write-allowance.ts`. `peer-vitals.ts` combines the stages of all members.
  */
 
 import type { Database } from '../../disk/database.ts'
-import { reserveOf } from '../../disk/spare-space.ts'
+import { reservedBytesOf } from '../../disk/spare-space.ts'
 import type { DiskSpace } from '../../disk/usage.ts'
 import type { CapacityStage, WriteAllowance } from '../../peer/vitals.ts'
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -27,7 +29,7 @@ import {
 } from './disk-space-rules.ts'
 import {
   allowanceOf,
-  boundReclaimCost,
+  capReclaimCost,
   type DiskBudget,
   estimateUnsaved,
   fitsCheckpoint,
@@ -60,7 +62,7 @@ const URGENT_COMPACTION_PAUSE_MS = 20
 /** A log record occupies whole sectors. */
 const RECORD_OVERHEAD_BYTES = 512
 
-export interface SpaceParts {
+export interface DiskSpaceMonitorParts {
   readonly replica: {
     readonly alarms: Pick<Alarms, 'warn' | 'clear'>
     readonly store: UnsavedStore
@@ -71,9 +73,9 @@ export interface SpaceParts {
   readonly quotaBytes: number
   readonly eventHistoryBytes: number
   /** Measures the disk's size and free space. Undefined if the file system does not report them. */
-  room(): Promise<DiskSpace | undefined>
+  measureDiskSpace(): Promise<DiskSpace | undefined>
   /** Called when the stage, the allowance or the size of the disk has changed. */
-  changed(): void
+  onChange(): void
 }
 
 const STAGE_MESSAGES = {
@@ -104,7 +106,7 @@ interface DiskSample extends DiskMeasurement {
 }
 
 /** The budget of a disk on which less than the reserve is free, with the counters of the moment at which it was measured. */
-interface Shortage extends DiskBudget {
+interface DiskShortage extends DiskBudget {
   /** `reclaimCostBytes` without the history. */
   readonly keysOnlyCostBytes: number
   /** More than half of the store was deleted since the last checkpoint. */
@@ -113,12 +115,12 @@ interface Shortage extends DiskBudget {
   readonly unsavedBytes: number
 }
 
-export class SpaceWatch {
-  readonly #parts: SpaceParts
-  #space: SpaceStatus = { stage: 'ample', bound: 'disk', leftBytes: 0 }
+export class DiskSpaceMonitor {
+  readonly #parts: DiskSpaceMonitorParts
+  #space: SpaceStatus = { stage: 'ample', limitedBy: 'disk', leftBytes: 0 }
   #measured: DiskMeasurement | undefined
   #hasPolled = false
-  #shortage: Shortage | undefined
+  #shortage: DiskShortage | undefined
   #allowance: WriteAllowance = 'all'
   /** The size of the writes that were admitted since the last measurement began. */
   #claimedBytes = 0
@@ -137,7 +139,7 @@ export class SpaceWatch {
   #compactionEndedMs = Number.NEGATIVE_INFINITY
   #stopping: AbortSignal | undefined
 
-  constructor(parts: SpaceParts) {
+  constructor(parts: DiskSpaceMonitorParts) {
     this.#parts = parts
   }
 
@@ -150,28 +152,28 @@ export class SpaceWatch {
   }
 
   /** A snapshot or a repair did not fit on the disk. */
-  get lacksRoomForCopy(): boolean {
+  get lacksSpaceForSnapshot(): boolean {
     return this.#parts.disk.lacksSpace
   }
 
   /** Less than the reserve is free. */
-  get isShort(): boolean {
+  get isBelowReserve(): boolean {
     return this.#shortage !== undefined
   }
 
   /** The size to which the database can grow. Undefined until the first measurement. */
-  get boundBytes(): number | undefined {
+  get databaseBytesMax(): number | undefined {
     return this.#measured && maxDatabaseBytes(this.#measured, this.#parts.quotaBytes)
   }
 
   /** The largest store that this disk can hold. Undefined if unknown. */
-  get limitBytes(): number | undefined {
+  get storeLimitBytes(): number | undefined {
     return this.#measured && diskLimitOf(this.#measured.diskBytes)
   }
 
   start(stopping: AbortSignal): void {
     this.#stopping = stopping
-    every(POLL_INTERVAL_MS, stopping, () => this.poll())
+    runEvery(POLL_INTERVAL_MS, stopping, () => this.poll())
     void this.poll()
   }
 
@@ -186,7 +188,7 @@ export class SpaceWatch {
    * @param mustFitCheckpoint False if space in the log is enough: for a delete, and for an entry that the leader has already appended.
    * @returns false if the write does not fit.
    */
-  claim(bytes: number, mustFitCheckpoint: boolean): boolean {
+  tryClaim(bytes: number, mustFitCheckpoint: boolean): boolean {
     const shortage = this.#shortage
     if (shortage === undefined) return true
     const amplification = mustFitCheckpoint ? WRITE_AMPLIFICATION : 1
@@ -198,7 +200,7 @@ export class SpaceWatch {
   }
 
   /** Called just before a checkpoint is taken. */
-  roomForCheckpoint(): CheckpointCapacity {
+  checkpointCapacity(): CheckpointCapacity {
     const shortage = this.#shortage
     // A start replays the changes that a full disk kept out of the last checkpoint. They may still not fit.
     if (shortage === undefined) return this.#hasPolled ? 'enough' : 'none'
@@ -227,20 +229,20 @@ export class SpaceWatch {
     this.#measured = measured
     this.#peakBytes = Math.max(this.#peakBytes, measured.storeBytes)
     const { stage, allowance } = this
-    const now = evaluateSpace(measured, quotaBytes, stage)
-    this.#space = now
+    const status = evaluateSpace(measured, quotaBytes, stage)
+    this.#space = status
     this.#claimedBytes -= claimedBytes
     this.#shortage = this.#shortageOf(measured, writtenBytes)
     this.#allowance = this.#shortage === undefined ? 'all' : allowanceOf(this.#shortage, allowance)
-    this.#repollAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * REPOLL_FRACTION, REPOLL_BYTES_MIN)
-    this.#updateAlarm(now)
-    if (this.stage !== stage || this.#allowance !== allowance || isResized) this.#parts.changed()
+    this.#repollAtBytes = this.#parts.disk.writtenBytes + Math.max(status.leftBytes * REPOLL_FRACTION, REPOLL_BYTES_MIN)
+    this.#updateAlarm(status)
+    if (this.stage !== stage || this.#allowance !== allowance || isResized) this.#parts.onChange()
     if (isCompactionDue(measured, this.#compacted, quotaBytes, this.stage)) void this.#compact(measured)
   }
 
-  #shortageOf(measured: DiskSample, writtenBytes: number): Shortage | undefined {
+  #shortageOf(measured: DiskSample, writtenBytes: number): DiskShortage | undefined {
     const { diskBytes, rawFreeBytes: freeBytes, storeBytes, checkpointBytes } = measured
-    if (freeBytes >= reserveOf(diskBytes)) return undefined
+    if (freeBytes >= reservedBytesOf(diskBytes)) return undefined
     const { replica, quotaBytes, eventHistoryBytes } = this.#parts
     const { store } = replica
     const { rowBytes, eventBytes } = estimateUnsaved(
@@ -253,7 +255,7 @@ export class SpaceWatch {
       mergeBytes,
       Math.max(0, checkpointBytes - (this.#compactingFromBytes ?? checkpointBytes)),
     )
-    const costOf = (bytes: number): number => Math.max(0, boundReclaimCost(bytes, diskBytes) - mergedBytes)
+    const costOf = (bytes: number): number => Math.max(0, capReclaimCost(bytes, diskBytes) - mergedBytes)
     return {
       diskBytes,
       freeBytes,
@@ -265,18 +267,18 @@ export class SpaceWatch {
     }
   }
 
-  #writtenSince({ writtenBytes }: Shortage): number {
+  #writtenSince({ writtenBytes }: DiskShortage): number {
     return this.#parts.disk.writtenBytes - writtenBytes
   }
 
   async #measure(): Promise<DiskSample | undefined> {
-    const { disk, room, replica } = this.#parts
+    const { disk, measureDiskSpace, replica } = this.#parts
     try {
-      const [found, sizes] = await Promise.all([room(), disk.sizes()])
-      if (found === undefined) return undefined
-      const freeBytes = this.#maxRecentTotal(found.freeBytes + sizes.fileBytes) - sizes.fileBytes
+      const [diskSpace, sizes] = await Promise.all([measureDiskSpace(), disk.sizes()])
+      if (diskSpace === undefined) return undefined
+      const freeBytes = this.#maxRecentTotal(diskSpace.freeBytes + sizes.fileBytes) - sizes.fileBytes
       const storeBytes = replica.store.tree.bytes
-      return { freeBytes, rawFreeBytes: found.freeBytes, diskBytes: found.allBytes, ...sizes, storeBytes }
+      return { freeBytes, rawFreeBytes: diskSpace.freeBytes, diskBytes: diskSpace.totalBytes, ...sizes, storeBytes }
     } catch (error) {
       // This is expected at shutdown, when the database is closed.
       this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
@@ -291,19 +293,19 @@ export class SpaceWatch {
     return (this.#recentTotals[0] as { readonly bytes: number }).bytes
   }
 
-  #updateAlarm({ stage, bound }: SpaceStatus): void {
+  #updateAlarm({ stage, limitedBy }: SpaceStatus): void {
     const { alarms } = this.#parts.replica
     const warn = (why: string): void => alarms.warn('MUSTER_LOW_SPACE', `${why}: delete keys, or give it more room`)
-    if (this.lacksRoomForCopy) warn(NO_SPACE_FOR_COPY)
+    if (this.lacksSpaceForSnapshot) warn(NO_SPACE_FOR_COPY)
     else if (this.#allowance !== 'all') warn(ALLOWANCE_MESSAGES[this.#allowance])
-    else if (stage === 'low' || stage === 'full') warn(STAGE_MESSAGES[bound][stage])
+    else if (stage === 'low' || stage === 'full') warn(STAGE_MESSAGES[limitedBy][stage])
     else alarms.clear('MUSTER_LOW_SPACE')
   }
 
   async #compact({ storeBytes, checkpointBytes, diskBytes }: DiskMeasurement): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
-    const isUrgent = this.isShort && checkpointBytes > storeBytes
+    const isUrgent = this.isBelowReserve && checkpointBytes > storeBytes
     const pauseMs = isUrgent
       ? URGENT_COMPACTION_PAUSE_MS
       : Math.max(this.#compactionTookMs * COMPACTION_PAUSE_FACTORS[this.stage], COMPACTION_PAUSE_MS_MIN)
@@ -315,7 +317,7 @@ export class SpaceWatch {
       const { writtenBytes } = disk
       // If that checkpoint was deferred, LevelDB still copies the deleted keys.
       const liveBytes = replica.store.tree.bytes + replica.store.tree.removedBytes
-      const neededBytes = boundReclaimCost(Math.min(liveBytes, checkpointBytes), diskBytes)
+      const neededBytes = capReclaimCost(Math.min(liveBytes, checkpointBytes), diskBytes)
       const after = (await disk.compact(neededBytes)) ? await this.#measure() : undefined
       if (after !== undefined) {
         // Data that were deleted or overwritten during the compaction still take space.

@@ -1,4 +1,4 @@
-/** Warns while the running cluster does not match the member's folder from `muster init`. */
+/** Warns while the running cluster does not match the member's folder (the options and certificates that `muster init` wrote). */
 import { isOpenToGuests } from '../../auth/enable.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -30,7 +30,7 @@ export function createFolderCheck(
     const isAlone = store.members.list().length === 1
     alarms.warnOrClear(
       'MUSTER_FOLDER_MISMATCH',
-      folderMatch === 'split' ? SPLIT_MESSAGE : wouldBootstrapAlone && !isAlone ? OUTDATED_MESSAGE : undefined,
+      folderMatch === 'foreignInUse' ? SPLIT_MESSAGE : wouldBootstrapAlone && !isAlone ? OUTDATED_MESSAGE : undefined,
     )
     alarms.warnOrClear(
       'MUSTER_OPEN_TO_GUESTS',

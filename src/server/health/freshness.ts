@@ -6,13 +6,13 @@
  */
 
 import type { FreshnessView } from '../../http/ports.ts'
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 const POLL_INTERVAL_MS = 500
 /** The staleness threshold is this plus two election timeouts, which an ordinary failover may take. */
-const STALE_MS_BASE = 3_000
+const STALE_THRESHOLD_BASE_MS = 3_000
 /** A stale member ends waiting requests once in this many polls. Ending them at once would make clients retry in a tight loop. */
 const EVICT_EVERY_POLLS = 10
 
@@ -30,7 +30,7 @@ export class Freshness implements FreshnessView {
   wasConfirmed = false
   readonly #replica: Pick<Replica, 'quorumRead' | 'alarms' | 'members' | 'store'>
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  readonly #staleMs: number
+  readonly #staleThresholdMs: number
   #confirmedMs: number
   #isProbing = false
   /** The number of consecutive polls that found the data too old. */
@@ -43,18 +43,18 @@ export class Freshness implements FreshnessView {
   ) {
     this.#replica = replica
     this.#clock = clock
-    this.#staleMs = STALE_MS_BASE + 2 * electionMs
+    this.#staleThresholdMs = STALE_THRESHOLD_BASE_MS + 2 * electionMs
     this.#confirmedMs = clock.monotonicMs()
   }
 
   get ageMs(): number {
-    return this.#replica.members.isAlone ? 0 : Math.round(this.#clock.monotonicMs() - this.#confirmedMs)
+    return this.#replica.members.isOnlyVoter ? 0 : Math.round(this.#clock.monotonicMs() - this.#confirmedMs)
   }
 
   start(listener: FreshnessListener, stopping: AbortSignal): void {
     const { members } = this.#replica.store
     let { version } = members
-    every(POLL_INTERVAL_MS, stopping, () => {
+    runEvery(POLL_INTERVAL_MS, stopping, () => {
       this.#poll(listener)
       if (members.version !== version) listener.membersChanged()
       version = members.version
@@ -62,27 +62,27 @@ export class Freshness implements FreshnessView {
   }
 
   /** A linearizable read that also counts as a confirmation. */
-  confirm(done: (isConfirmed: boolean) => void, waitMsMax?: number): void {
+  confirm(done: (isConfirmed: boolean) => void, timeoutMs?: number): void {
     const startedMs = this.#clock.monotonicMs()
     this.#replica.quorumRead((failure) => {
       if (failure === undefined) this.#recordConfirmation(startedMs)
       done(failure === undefined)
-    }, waitMsMax)
+    }, timeoutMs)
   }
 
   #recordConfirmation(atMs: number): void {
     this.#confirmedMs = Math.max(this.#confirmedMs, atMs)
     this.wasConfirmed = true
-    if (this.ageMs > this.#staleMs) return
+    if (this.ageMs > this.#staleThresholdMs) return
     this.#stalePolls = 0
     this.isStale = false
     this.#replica.alarms.clear('MUSTER_STALE')
   }
 
   #poll(listener: FreshnessListener): void {
-    if (this.#replica.members.isAlone) this.#recordConfirmation(this.#clock.monotonicMs())
+    if (this.#replica.members.isOnlyVoter) this.#recordConfirmation(this.#clock.monotonicMs())
     else this.#probe()
-    if (this.ageMs <= this.#staleMs) return
+    if (this.ageMs <= this.#staleThresholdMs) return
     this.#stalePolls += 1
     // Wait for the second poll, so that a process that was paused has time to complete a read.
     if (this.#stalePolls % EVICT_EVERY_POLLS !== 2) return

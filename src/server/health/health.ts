@@ -10,14 +10,14 @@ import { MassExpiryMonitor } from '../catalog/mass-expiry.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import { ClusterTime } from './cluster-time.ts'
-import { COMPARISON_SCHEDULE, ConsistencyCheck } from './consistency-check.ts'
-import { SpaceWatch } from './disk-space.ts'
+import { ConsistencyCheck, DEFAULT_CHECK_SCHEDULE } from './consistency-check.ts'
+import { DiskSpaceMonitor } from './disk-space.ts'
 import type { FreshnessListener } from './freshness.ts'
 import { Freshness } from './freshness.ts'
-import { MemoryWatch } from './memory.ts'
-import { leasesMaxOf } from './memory-rules.ts'
+import { MemoryMonitor } from './memory.ts'
+import { trackedInstancesMaxOf } from './memory-rules.ts'
 import { PeerVitals } from './peer-vitals.ts'
-import { ViewWarning } from './view-warning.ts'
+import { IncompleteViewWarning } from './view-warning.ts'
 
 interface HealthParts {
   readonly replica: Replica
@@ -26,54 +26,56 @@ interface HealthParts {
 }
 
 export class HealthMonitors {
-  readonly space: SpaceWatch
-  readonly memory: MemoryWatch
-  readonly time: ClusterTime
+  readonly diskSpace: DiskSpaceMonitor
+  readonly memory: MemoryMonitor
+  readonly clusterTime: ClusterTime
   readonly consistency: ConsistencyCheck
   readonly vitals: PeerVitals
   readonly freshness: Freshness
   readonly massExpiry: MassExpiryMonitor
-  readonly views: ViewWarning
+  readonly viewWarning: IncompleteViewWarning
   readonly #context: MemberContext
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: HealthParts) {
     const { config, log, runtime, memoryBytes } = context
-    const { comparisonPace: pace = COMPARISON_SCHEDULE, measureDiskSpace = () => readDiskSpace(config.dataDir) } =
-      runtime
+    const {
+      consistencyCheckSchedule: schedule = DEFAULT_CHECK_SCHEDULE,
+      measureDiskSpace = () => readDiskSpace(config.dataDir),
+    } = runtime
     const peerParts = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
     const onChange = (): void => void this.vitals.exchangeWithPeers()
     this.#context = context
     const { quotaBackendBytes: quotaBytes, eventHistoryBytes } = config
-    this.space = new SpaceWatch({
+    this.diskSpace = new DiskSpaceMonitor({
       disk,
-      room: measureDiskSpace,
+      measureDiskSpace,
       replica,
       log,
       quotaBytes,
       eventHistoryBytes,
-      changed: onChange,
+      onChange,
     })
-    this.memory = new MemoryWatch({ memoryBytes, replica, changed: onChange })
-    this.time = new ClusterTime(systemClock, replica.alarms, setClockOffset)
+    this.memory = new MemoryMonitor({ memoryBytes, replica, onChange })
+    this.clusterTime = new ClusterTime(systemClock, replica.alarms, setClockOffset)
     this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)
     const holdMs = config.holdMassExpiry ? config.holdMassExpiryMs : 0
-    this.views = new ViewWarning(replica.alarms)
+    this.viewWarning = new IncompleteViewWarning(replica.alarms)
     this.massExpiry = new MassExpiryMonitor({
       ...{ replica, log, holdMs, freshness: this.freshness, clock: context.clock },
-      leasesMax: leasesMaxOf(memoryBytes),
-      onIncomplete: () => this.views.reportIncomplete('massExpiry'),
+      leasesMax: trackedInstancesMaxOf(memoryBytes),
+      onIncomplete: () => this.viewWarning.reportIncomplete('massExpiry'),
     })
-    this.consistency = new ConsistencyCheck({ ...peerParts, transport, log, schedule: pace })
-    this.vitals = new PeerVitals({ ...peerParts, space: this.space, memory: this.memory, time: this.time })
+    this.consistency = new ConsistencyCheck({ ...peerParts, transport, log, schedule })
+    this.vitals = new PeerVitals({ ...peerParts, space: this.diskSpace, memory: this.memory, time: this.clusterTime })
   }
 
-  start(clients: FreshnessListener): void {
+  start(freshnessListener: FreshnessListener): void {
     const { overload, stopping } = this.#context
-    this.freshness.start(clients, stopping)
+    this.freshness.start(freshnessListener, stopping)
     overload.start(stopping)
     this.massExpiry.start(stopping)
     this.consistency.start()
-    this.space.start(stopping)
+    this.diskSpace.start(stopping)
     this.memory.start(stopping)
     this.vitals.start()
   }
@@ -81,6 +83,6 @@ export class HealthMonitors {
   stop(): void {
     this.consistency.stop()
     this.vitals.stop()
-    this.views.stop()
+    this.viewWarning.stop()
   }
 }

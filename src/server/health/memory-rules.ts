@@ -1,5 +1,6 @@
 /**
- * Computes how much of a member's memory the store may use, and the stage (ample, low, full, out) that results. Pure.
+ * Computes how much of a member's memory the store may use, and the capacity stage that results: `ample`, `low`, `full` (the store may not
+ * grow) or `out` (out of memory). Pure.
  *
  * `docs/capacity.md` documents these numbers and the measurements behind them. `memory.ts` applies them.
  */
@@ -18,17 +19,17 @@ const STORE_FRACTION = 1 / 3
 const STORE_FRACTION_MIN = 1 / 8
 
 /** The store size at which the warning starts. This and the following thresholds are multiples of the store's limit. */
-const WARNING_FROM = 3 / 4
+const WARNING_THRESHOLD = 3 / 4
 /** This much must be deleted before a stage is left. Otherwise the stage would flap with every other write. */
 const HYSTERESIS = 1 / 64
 /** The threshold of the stage `out`. Only writes through a member that does not enforce the limit can reach it. */
-const OUT_FROM = 2
+const OUT_OF_MEMORY_THRESHOLD = 2
 /** Members admit writes independently, so together they may exceed the limit by this much. */
-const EXCESS_MAX = 1 / 8
+const OVERSHOOT_FRACTION_MAX = 1 / 8
 /** The limit for the current store and an incoming snapshot together. */
-const WITH_SNAPSHOT_MAX = 2 * (1 + EXCESS_MAX)
+const WITH_SNAPSHOT_FACTOR_MAX = 2 * (1 + OVERSHOOT_FRACTION_MAX)
 /** Further writes wait while the members together have admitted this much that is not applied yet. */
-const PENDING_MAX = 1 / 16
+const PENDING_FRACTION_MAX = 1 / 16
 /** A transaction is in memory this many times: in the dry run, applied, and on its way into a checkpoint. */
 const WRITE_COPIES = 3
 /**
@@ -64,43 +65,50 @@ export function storeLimitOf(memoryBytes: number): number {
 export function memoryStageOf(storeBytes: number, limitBytes: number, before: CapacityStage): CapacityStage {
   const used = storeBytes / limitBytes
   if (used >= (before === 'full' || before === 'out' ? 1 - HYSTERESIS : 1)) return 'full'
-  return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - HYSTERESIS) ? 'low' : 'ample'
+  return used >= (before === 'ample' ? WARNING_THRESHOLD : WARNING_THRESHOLD - HYSTERESIS) ? 'low' : 'ample'
 }
 
 /** How much one member's pending writes may add in total. @param leftBytes The space left below the limit. */
 export function pendingBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
-  return Math.min(leftBytes, limitBytes * PENDING_MAX) / voters
+  return Math.min(leftBytes, limitBytes * PENDING_FRACTION_MAX) / voters
 }
 
 /** The most that one write may add. Every voter may admit such a write at the same moment. */
 export function writeBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
-  return (leftBytes + limitBytes * EXCESS_MAX) / Math.max(voters, WRITE_COPIES)
+  return (leftBytes + limitBytes * OVERSHOOT_FRACTION_MAX) / Math.max(voters, WRITE_COPIES)
 }
 
 /** Whether a member must stop accepting changes to avoid running out of memory. */
 export function isOutOfMemory(storeBytes: number, memoryBytes: number): boolean {
-  return storeBytes >= Math.max(storeLimitOf(memoryBytes) * OUT_FROM, memoryBytes * ALWAYS_ALLOWED_FRACTION)
+  return (
+    storeBytes >= Math.max(storeLimitOf(memoryBytes) * OUT_OF_MEMORY_THRESHOLD, memoryBytes * ALWAYS_ALLOWED_FRACTION)
+  )
 }
 
 export function fitsWithSnapshot(storeBytes: number, snapshotBytes: number, memoryBytes: number): boolean {
-  const heldBytesMax = Math.max(storeLimitOf(memoryBytes) * WITH_SNAPSHOT_MAX, memoryBytes * ALWAYS_ALLOWED_FRACTION)
-  return storeBytes + snapshotBytes <= heldBytesMax
+  const totalBytesMax = Math.max(
+    storeLimitOf(memoryBytes) * WITH_SNAPSHOT_FACTOR_MAX,
+    memoryBytes * ALWAYS_ALLOWED_FRACTION,
+  )
+  return storeBytes + snapshotBytes <= totalBytesMax
 }
 
 /** The maximum number of instances that are tracked for mass expiry. */
-export function leasesMaxOf(memoryBytes: number): number {
+export function trackedInstancesMaxOf(memoryBytes: number): number {
   return Math.floor(storeLimitOf(memoryBytes) / INSTANCE_BYTES_MIN)
 }
 
 /**
- * The memory limits of the other consumers, in bytes. `turn` is for one replica iteration. Each consumer's own limit applies if it is
- * lower.
+ * The memory limits of the other consumers, in bytes. `iteration` is for one iteration of the replica loop. Each consumer's own limit
+ * applies if it is lower.
  */
-export function memorySharesOf(memoryBytes: number): Readonly<Record<'queue' | 'log' | 'turn' | 'catalog', number>> {
+export function memorySharesOf(
+  memoryBytes: number,
+): Readonly<Record<'queue' | 'log' | 'iteration' | 'catalog', number>> {
   return {
     queue: Math.max(Math.floor(memoryBytes * QUEUE_FRACTION), QUEUE_BYTES_MIN),
     log: Math.floor(memoryBytes * LOG_FRACTION),
-    turn: Math.ceil(memoryBytes * ITERATION_FRACTION),
+    iteration: Math.ceil(memoryBytes * ITERATION_FRACTION),
     catalog: Math.floor(memoryBytes * CATALOG_FRACTION),
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Monitors the store's memory use. It tracks the stage and its warning, the admitted writes that are not applied yet, and whether a
- * snapshot fits.
+ * Monitors the store's memory use. It tracks the capacity stage (ample, low, full, out of memory) and its warning, the admitted writes that
+ * are not applied yet, and whether a snapshot fits.
  *
  * The thresholds are in `memory-rules.ts`. `peer-vitals.ts` supplies the other members' limits, and `clients/write-gate.ts` rejects writes.
  */
 
 import type { CapacityStage, MemberVitals } from '../../peer/vitals.ts'
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import {
   fitsWithSnapshot,
@@ -20,7 +20,7 @@ import {
 /** Polling is needed because the store also changes through other members' writes and through expiry. */
 const POLL_INTERVAL_MS = 100
 
-export interface MemoryParts {
+export interface MemoryMonitorParts {
   /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly replica: {
@@ -29,7 +29,7 @@ export interface MemoryParts {
     readonly commitIndex: number
   }
   /** Called when `stage` or `isFull` has changed. */
-  changed(): void
+  onChange(): void
 }
 
 const STAGE_MESSAGES = {
@@ -37,13 +37,13 @@ const STAGE_MESSAGES = {
   full: 'the keys take all the memory that this member has for them',
   out: 'the keys take far more memory than this member has for them, so it takes no changes while the others have room',
 } as const satisfies Record<Exclude<CapacityStage, 'ample'>, string>
-const NO_SNAPSHOT =
+const SNAPSHOT_TOO_LARGE_MESSAGE =
   'this member cannot catch up, because the snapshot of the leader does not fit into its memory: give it as much memory as the others'
 
-export class MemoryWatch {
+export class MemoryMonitor {
   /** The largest store that fits in this member's own memory. */
   readonly ownLimitBytes: number
-  readonly #parts: MemoryParts
+  readonly #parts: MemoryMonitorParts
   #limitBytes: number
   #isLimitedByDisk = false
   #voters = 1
@@ -55,9 +55,9 @@ export class MemoryWatch {
   /** The bytes that timed-out writes may still add. Reset once this member has applied all entries that it knows to be committed. */
   #timedOutBytes = 0
   /** The applied index at which a snapshot did not fit. Cleared when the member makes progress. */
-  #stuckAtIndex: number | undefined
+  #snapshotRejectedAtIndex: number | undefined
 
-  constructor(parts: MemoryParts) {
+  constructor(parts: MemoryMonitorParts) {
     this.#parts = parts
     this.ownLimitBytes = storeLimitOf(parts.memoryBytes)
     this.#limitBytes = this.ownLimitBytes
@@ -87,7 +87,7 @@ export class MemoryWatch {
   }
 
   start(stopping: AbortSignal): void {
-    every(POLL_INTERVAL_MS, stopping, () => this.poll())
+    runEvery(POLL_INTERVAL_MS, stopping, () => this.poll())
     this.poll()
   }
 
@@ -101,34 +101,34 @@ export class MemoryWatch {
   }
 
   /**
-   * Reserves memory for a write that adds `bytes`. After `reserved`, the caller must call `release` when the write completes. `later` means
-   * that another write must be released first.
+   * Reserves memory for a write that adds `bytes`. After `reserved`, the caller must call `release` when the write completes. `deferred`
+   * means that another write must be released first.
    */
-  reserve(bytes: number): 'reserved' | 'later' | 'refused' {
+  reserve(bytes: number): 'reserved' | 'deferred' | 'refused' {
     const leftBytes = this.#limitBytes - this.#storeBytes - this.#timedOutBytes
     if (this.#pendingBytes > 0 && this.#pendingBytes >= pendingBytesMax(leftBytes, this.#limitBytes, this.#voters))
-      return 'later'
+      return 'deferred'
     if (this.isFull || leftBytes <= 0) {
       // Poll now, so that the warning precedes the rejection and a delete takes effect at once.
       this.poll()
       if (this.isFull || this.#storeBytes + this.#timedOutBytes >= this.#limitBytes) return 'refused'
     }
     const bytesMax = writeBytesMax(leftBytes, this.#limitBytes, this.#voters)
-    if (this.#pendingBytes + bytes > bytesMax) return bytes > bytesMax ? 'refused' : 'later'
+    if (this.#pendingBytes + bytes > bytesMax) return bytes > bytesMax ? 'refused' : 'deferred'
     this.#pendingBytes += bytes
     return 'reserved'
   }
 
-  /** @param isDecided False if the write may still be applied. */
-  release(bytes: number, isDecided: boolean): void {
+  /** @param isOutcomeKnown False if the write may still be applied. */
+  release(bytes: number, isOutcomeKnown: boolean): void {
     this.#pendingBytes -= bytes
-    if (!isDecided) this.#timedOutBytes += bytes
+    if (!isOutcomeKnown) this.#timedOutBytes += bytes
   }
 
   /** Whether the `bytes` of a snapshot received so far fit in memory beside the store. */
   admitSnapshot(bytes: number): boolean {
     if (fitsWithSnapshot(this.#storeBytes, bytes, this.memoryBytes)) return true
-    this.#stuckAtIndex = this.#parts.replica.store.appliedIndex
+    this.#snapshotRejectedAtIndex = this.#parts.replica.store.appliedIndex
     this.#updateAlarm()
     return false
   }
@@ -136,15 +136,16 @@ export class MemoryWatch {
   poll(): void {
     const { store, commitIndex } = this.#parts.replica
     if (store.appliedIndex >= commitIndex) this.#timedOutBytes = 0
-    const hasProgressed = this.#stuckAtIndex !== undefined && store.appliedIndex > this.#stuckAtIndex
-    if (hasProgressed) this.#stuckAtIndex = undefined
+    const hasProgressed =
+      this.#snapshotRejectedAtIndex !== undefined && store.appliedIndex > this.#snapshotRejectedAtIndex
+    if (hasProgressed) this.#snapshotRejectedAtIndex = undefined
     const [stage, wasFull] = [this.#stage, this.isFull]
     this.#stage = isOutOfMemory(store.tree.bytes, this.memoryBytes)
       ? 'out'
       : memoryStageOf(store.tree.bytes, this.ownLimitBytes, stage)
     this.#clusterStage = memoryStageOf(store.tree.bytes, this.#limitBytes, this.#clusterStage)
     if (this.#stage !== stage || hasProgressed) this.#updateAlarm()
-    if (this.#stage !== stage || this.isFull !== wasFull) this.#parts.changed()
+    if (this.#stage !== stage || this.isFull !== wasFull) this.#parts.onChange()
   }
 
   get #storeBytes(): number {
@@ -154,7 +155,8 @@ export class MemoryWatch {
   #updateAlarm(): void {
     const { alarms } = this.#parts.replica
     const limit = `it has ${mebibytes(this.memoryBytes)}, enough for a store of ${mebibytes(this.ownLimitBytes)}`
-    if (this.#stuckAtIndex !== undefined) alarms.warn('MUSTER_LOW_MEMORY', `${NO_SNAPSHOT} (${limit})`)
+    if (this.#snapshotRejectedAtIndex !== undefined)
+      alarms.warn('MUSTER_LOW_MEMORY', `${SNAPSHOT_TOO_LARGE_MESSAGE} (${limit})`)
     else if (this.#stage === 'ample') alarms.clear('MUSTER_LOW_MEMORY')
     else
       alarms.warn('MUSTER_LOW_MEMORY', `${STAGE_MESSAGES[this.#stage]}: delete keys, or give it more memory (${limit})`)

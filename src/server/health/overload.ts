@@ -4,11 +4,11 @@
  * A renewal that is stuck in the member's own queues does not mean that its client is dead. So TTLs run slower while the leader is
  * overloaded. They do not stop, or anyone who can keep a member busy could keep every dead instance and lock alive.
  */
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
-import type { ClientLoad } from '../tls/handshake-queue.ts'
+import type { OverloadSignals } from '../tls/handshake-queue.ts'
 
-const OVERLOADED_PACE = 1 / 4
+const OVERLOADED_TTL_RATE = 1 / 4
 /** Clients abandon a connection attempt after a few seconds. */
 const HANDSHAKE_WAIT_MS_MAX = 1_000
 const POLL_INTERVAL_MS = 100
@@ -19,31 +19,31 @@ const LAGGING_POLLS_MIN = 4
 /** After the last sign of overload, rejected clients need this long to retry. */
 const COOLDOWN_MS = 5_000
 /** A renewal that has been pending for this long is late. */
-const RENEWAL_MS_MAX = 250
+const RENEWAL_LATE_AFTER_MS = 250
 
-export class Overload implements ClientLoad {
+export class OverloadDetector implements OverloadSignals {
   readonly #log: Log
   /** The proposal time of each pending batch of renewals, oldest first. The HTTP server bounds their number. */
   readonly #pendingRenewals = new Set<{ readonly sinceMs: number }>()
   /** When the overload ends. Undefined if the member is not overloaded. */
-  #untilMs: number | undefined
+  #overloadedUntilMs: number | undefined
 
   constructor(log: Log) {
     this.#log = log
   }
 
-  /** See `Clock.pace`. */
-  get pace(): number {
-    return this.#untilMs === undefined ? 1 : OVERLOADED_PACE
+  /** The fraction of elapsed time that currently counts toward TTLs. */
+  get ttlRate(): number {
+    return this.#overloadedUntilMs === undefined ? 1 : OVERLOADED_TTL_RATE
   }
 
   get areRenewalsLate(): boolean {
     const [oldest] = this.#pendingRenewals
-    return oldest !== undefined && performance.now() - oldest.sinceMs > RENEWAL_MS_MAX
+    return oldest !== undefined && performance.now() - oldest.sinceMs > RENEWAL_LATE_AFTER_MS
   }
 
   /** @returns a function to call when the batch completes. */
-  renewalsProposed(): () => void {
+  trackRenewalBatch(): () => void {
     const entry = { sinceMs: performance.now() }
     this.#pendingRenewals.add(entry)
     return () => void this.#pendingRenewals.delete(entry)
@@ -56,23 +56,23 @@ export class Overload implements ClientLoad {
   start(stopping: AbortSignal): void {
     let polledMs = performance.now()
     let laggingPolls = 0
-    every(POLL_INTERVAL_MS, stopping, () => {
+    runEvery(POLL_INTERVAL_MS, stopping, () => {
       const nowMs = performance.now()
       laggingPolls = nowMs - polledMs > POLL_INTERVAL_MS + LAG_MS_MAX ? laggingPolls + 1 : 0
       polledMs = nowMs
       if (laggingPolls >= LAGGING_POLLS_MIN) this.#markOverloaded('the event loop lags')
-      if (this.#untilMs === undefined || nowMs < this.#untilMs) return
-      this.#untilMs = undefined
+      if (this.#overloadedUntilMs === undefined || nowMs < this.#overloadedUntilMs) return
+      this.#overloadedUntilMs = undefined
       this.#log.info({}, 'this member is no longer overloaded')
     })
   }
 
   #markOverloaded(reason: string): void {
-    if (this.#untilMs === undefined)
+    if (this.#overloadedUntilMs === undefined)
       this.#log.warn(
         { reason },
         'this member is overloaded: TTLs run slower while it leads. If this lasts, give it more CPU',
       )
-    this.#untilMs = performance.now() + COOLDOWN_MS
+    this.#overloadedUntilMs = performance.now() + COOLDOWN_MS
   }
 }

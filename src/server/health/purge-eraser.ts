@@ -1,11 +1,11 @@
 /**
- * Removes purged values from this member's disk.
+ * Removes purged values from this member's disk. A purge is a command that erases a key's past values.
  *
  * The log and LevelDB's tables keep old values until they happen to be replaced, which may be never on a quiet cluster. So the data are
  * rewritten from memory, as after damage. `disk/history/thinning.ts` cleans the history.
  */
 
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Disk } from '../../replica/disk.ts'
 import type { Driver } from '../../replica/driver.ts'
@@ -34,7 +34,7 @@ export class PurgeEraser {
   constructor(parts: PurgeEraserParts) {
     this.#parts = parts
     this.#handledPurges = parts.isErasePending ? -1 : 0
-    every(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
+    runEvery(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
   }
 
   #poll(): void {

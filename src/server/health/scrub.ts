@@ -44,7 +44,7 @@ export class Scrub {
   #wakeUp = new AbortController()
   #running: Promise<void> = Promise.resolve()
   #checkedBytes = 0
-  #damages = 0
+  #damageCount = 0
 
   constructor(parts: ScrubParts) {
     this.#parts = parts
@@ -66,7 +66,11 @@ export class Scrub {
     metrics.counter('muster_disk_checked_bytes_total', 'Bytes of data on disk that were checked for damage.', () => {
       return this.#checkedBytes
     })
-    metrics.counter('muster_disk_damages_total', 'Checks of the data on disk that found damage.', () => this.#damages)
+    metrics.counter(
+      'muster_disk_damages_total',
+      'Checks of the data on disk that found damage.',
+      () => this.#damageCount,
+    )
   }
 
   /** Resolves once all files are closed. */
@@ -83,17 +87,17 @@ export class Scrub {
       await wait(this.#schedule.intervalMs, undefined, { signal: this.#wakeUp.signal, ref: false }).catch(() => {})
       if (this.#shutdown.signal.aborted) return
       this.#wakeUp = new AbortController()
-      await this.#pass().catch((error: unknown) => {
+      await this.#runPass().catch((error: unknown) => {
         if (!this.#shutdown.signal.aborted) log.warn({ err: error }, 'cannot read the data on the disk again')
       })
     }
   }
 
-  async #pass(): Promise<void> {
+  async #runPass(): Promise<void> {
     const { driver, replica, log } = this.#parts
     let damage = await this.#verify()
-    const isFound = damage !== undefined
-    if (isFound) this.#damages += 1
+    const wasDamaged = damage !== undefined
+    if (wasDamaged) this.#damageCount += 1
     for (let repairs = 0; damage !== undefined && repairs < REPAIRS_MAX; repairs += 1) {
       const { file, what } = damage
       log.error({ file, what }, 'data have changed on the disk: they are being rewritten from memory. Check this disk')
@@ -101,7 +105,7 @@ export class Scrub {
       damage = await this.#verify()
     }
     if (damage === undefined) {
-      if (isFound) log.info({}, 'the data on the disk are intact again')
+      if (wasDamaged) log.info({}, 'the data on the disk are intact again')
       replica.alarms.clear('MUSTER_DATA_DAMAGED')
       return
     }
@@ -117,11 +121,11 @@ export class Scrub {
     const { history } = replica.store
     const { signal } = this.#shutdown
     signal.throwIfAborted()
-    const { damage, lostTo } = await disk.verify(async (bytes, isUrgent) => {
+    const { damage, lostUpToIndex } = await disk.verify(async (bytes, isUrgent) => {
       this.#checkedBytes += bytes
       await wait(isUrgent ? 0 : (bytes / this.#schedule.bytesPerSecond) * 1000, undefined, { signal })
     })
-    history.clear(lostTo)
+    history.clearUpTo(lostUpToIndex)
     return damage
   }
 }

@@ -9,52 +9,55 @@ import type { DigestUnavailable } from '../../peer/comparison.ts'
 import { ChecksumSamples } from '../../store/checksums/checksum-samples.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
-const WORK_MS = 1
-const PAUSE_PER_WORK = 4
+const TIME_SLICE_MS = 1
+const PAUSE_FACTOR = 4
 
 export interface OwnDigest {
   readonly digest: string
-  readonly landmarks: ChecksumSamples
+  readonly checksumSamples: ChecksumSamples
 }
 
 export class TreeDigests {
-  readonly #store: Pick<StateMachine, 'atIndex' | 'digestSteps'>
-  #current = new AbortController()
-  #workedMs = 0
+  readonly #store: Pick<StateMachine, 'waitForIndex' | 'digestSteps'>
+  #currentRequest = new AbortController()
+  #busyMs = 0
 
-  constructor(store: Pick<StateMachine, 'atIndex' | 'digestSteps'>) {
+  constructor(store: Pick<StateMachine, 'waitForIndex' | 'digestSteps'>) {
     this.#store = store
   }
 
   /** The total time for which hashing has blocked the event loop. */
-  get workedMs(): number {
-    return this.#workedMs
+  get busyMs(): number {
+    return this.#busyMs
   }
 
   /**
-   * Waits at most `waitMsMax` for the index.
+   * Waits at most `timeoutMs` for the index. Returns `behind` if it is not applied by then, and `passed` if the member is already beyond
+   * it.
    *
    * @throws the reason of `signal`, or an AbortError if a newer request arrives.
    */
-  async at(index: number, waitMsMax: number, signal: AbortSignal): Promise<OwnDigest | DigestUnavailable> {
-    this.#current.abort()
-    this.#current = new AbortController()
-    const combinedSignal = AbortSignal.any([signal, this.#current.signal])
+  async digestAt(index: number, timeoutMs: number, signal: AbortSignal): Promise<OwnDigest | DigestUnavailable> {
+    this.#currentRequest.abort()
+    this.#currentRequest = new AbortController()
+    const combinedSignal = AbortSignal.any([signal, this.#currentRequest.signal])
     combinedSignal.throwIfAborted()
-    const landmarks = new ChecksumSamples()
-    const steps = await this.#stepsAt(index, landmarks, waitMsMax, combinedSignal)
-    return typeof steps === 'string' ? steps : { digest: await this.#runSteps(steps, combinedSignal), landmarks }
+    const checksumSamples = new ChecksumSamples()
+    const digestSteps = await this.#stepsAt(index, checksumSamples, timeoutMs, combinedSignal)
+    return typeof digestSteps === 'string'
+      ? digestSteps
+      : { digest: await this.#runSteps(digestSteps, combinedSignal), checksumSamples }
   }
 
   /** Cancels the digest in progress. */
   cancel(): void {
-    this.#current.abort()
+    this.#currentRequest.abort()
   }
 
   #stepsAt(
     index: number,
-    landmarks: ChecksumSamples,
-    waitMsMax: number,
+    checksumSamples: ChecksumSamples,
+    timeoutMs: number,
     signal: AbortSignal,
   ): Promise<Generator<void, string, void> | DigestUnavailable> {
     return new Promise((resolve, reject) => {
@@ -71,33 +74,33 @@ export class TreeDigests {
         finish()
         unsubscribe()
         resolve('behind')
-      }, waitMsMax)
+      }, timeoutMs)
       signal.addEventListener('abort', abort)
-      const unsubscribe = this.#store.atIndex(index, (isExact) => {
+      const unsubscribe = this.#store.waitForIndex(index, (isExact) => {
         finish()
-        resolve(isExact ? this.#timed(() => this.#store.digestSteps(landmarks)) : 'passed')
+        resolve(isExact ? this.#timed(() => this.#store.digestSteps(checksumSamples)) : 'passed')
       })
     })
   }
 
-  async #runSteps(steps: Generator<void, string, void>, signal: AbortSignal): Promise<string> {
+  async #runSteps(digestSteps: Generator<void, string, void>, signal: AbortSignal): Promise<string> {
     for (;;) {
-      const beforeMs = this.#workedMs
+      const beforeMs = this.#busyMs
       const next = this.#timed(() => {
-        const endMs = performance.now() + WORK_MS
-        let step = steps.next()
-        while (step.done !== true && performance.now() < endMs) step = steps.next()
+        const endMs = performance.now() + TIME_SLICE_MS
+        let step = digestSteps.next()
+        while (step.done !== true && performance.now() < endMs) step = digestSteps.next()
         return step
       })
       if (next.done === true) return next.value
-      await sleep((this.#workedMs - beforeMs) * PAUSE_PER_WORK, undefined, { signal })
+      await sleep((this.#busyMs - beforeMs) * PAUSE_FACTOR, undefined, { signal })
     }
   }
 
   #timed<T>(work: () => T): T {
     const startMs = performance.now()
     const result = work()
-    this.#workedMs += performance.now() - startMs
+    this.#busyMs += performance.now() - startMs
     return result
   }
 }

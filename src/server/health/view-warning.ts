@@ -5,7 +5,7 @@
 import type { Alarms } from '../../replica/health/alarms.ts'
 
 /** A view is computed only on request, so the warning lasts for a while after the last occurrence. */
-const WARNING_MS = 10 * 60_000
+const WARNING_DURATION_MS = 10 * 60_000
 
 /** Alarms can be read without a login, so these messages name no service. */
 const MESSAGES = {
@@ -18,7 +18,7 @@ const MESSAGES = {
 
 export type DerivedView = keyof typeof MESSAGES
 
-export class ViewWarning {
+export class IncompleteViewWarning {
   readonly #alarms: Pick<Alarms, 'warnOrClear'>
   readonly #timers = new Map<DerivedView, NodeJS.Timeout>()
 
@@ -32,7 +32,7 @@ export class ViewWarning {
       this.#timers.delete(view)
       this.#updateAlarm()
     }
-    this.#timers.set(view, setTimeout(expire, WARNING_MS).unref())
+    this.#timers.set(view, setTimeout(expire, WARNING_DURATION_MS).unref())
     this.#updateAlarm()
   }
 

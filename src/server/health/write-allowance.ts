@@ -6,7 +6,7 @@
  * longer, because they make the compaction smaller.
  */
 
-import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-space.ts'
+import { compactionMarginOf, freeSpaceFloorOf, reservedBytesOf } from '../../disk/spare-space.ts'
 import { WRITE_ALLOWANCES, type WriteAllowance } from '../../peer/vitals.ts'
 import { EntryKind, type Proposal } from '../../raft/types.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
@@ -20,12 +20,12 @@ const SMALL_WRITE_BYTES_MAX = 4096
 /** A written byte goes into the log and the checkpoint. Its event holds it too, beside the previous value. */
 export const WRITE_AMPLIFICATION = 4
 /**
- * The headroom that each allowance needs, as a fraction of the minimum free space (`floorOf`). It absorbs the writes that are in flight
+ * The headroom that each allowance needs, as a fraction of the minimum free space (`freeSpaceFloorOf`). It absorbs the writes that are in flight
  * when the allowance changes.
  */
 const HEADROOM_FRACTIONS = { all: 1 / 2, small: 1 / 4 } as const
 /** The fraction of the minimum free space that not even deletes may use. It is kept for votes and expiry. */
-const UNTOUCHED_FRACTION = 1 / 32
+const EMERGENCY_FRACTION = 1 / 32
 /** A lost allowance returns only at this multiple of its headroom. Otherwise it would flap with every other write. */
 const HYSTERESIS = 3 / 2
 /** The history keeps its window, plus up to 50% more in older changes. */
@@ -62,17 +62,17 @@ export function estimateUnsaved(store: UnsavedStore, historyBytes: number): Unsa
 }
 
 /**
- * Bounds an estimate of what reclaiming space costs. LevelDB merges a large store in steps, and deletes the input of each before the next.
- * So the reserve is always enough.
+ * Caps an estimate of what reclaiming space costs. LevelDB merges a large store in steps, and deletes the input of each before the next. So
+ * the disk's reserve (`reservedBytesOf`) is always enough.
  */
-export function boundReclaimCost(bytes: number, diskBytes: number): number {
-  return Math.min(bytes, reserveOf(diskBytes) - floorOf(diskBytes))
+export function capReclaimCost(bytes: number, diskBytes: number): number {
+  return Math.min(bytes, reservedBytesOf(diskBytes) - freeSpaceFloorOf(diskBytes))
 }
 
 /** @param before The previous allowance. */
 export function allowanceOf(budget: DiskBudget, before: WriteAllowance): WriteAllowance {
   const fits = (allowance: keyof typeof HEADROOM_FRACTIONS): boolean => {
-    const neededBytes = floorOf(budget.diskBytes) * HEADROOM_FRACTIONS[allowance]
+    const neededBytes = freeSpaceFloorOf(budget.diskBytes) * HEADROOM_FRACTIONS[allowance]
     return headroomOf(budget) >= neededBytes * (permits(before, allowance) ? 1 : HYSTERESIS)
   }
   if (fits('all')) return 'all'
@@ -86,7 +86,7 @@ export function fitsCheckpoint(budget: DiskBudget): boolean {
 
 /** Whether the log may still grow at all. */
 export function fitsLog({ freeBytes, diskBytes }: DiskBudget): boolean {
-  return freeBytes >= floorOf(diskBytes) * UNTOUCHED_FRACTION
+  return freeBytes >= freeSpaceFloorOf(diskBytes) * EMERGENCY_FRACTION
 }
 
 export function permits(allowance: WriteAllowance, needed: WriteAllowance): boolean {

@@ -16,11 +16,11 @@ import type { StateMachine } from '../../store/state-machine.ts'
 import type { MassExpiryMonitor } from '../catalog/mass-expiry.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
-import type { SpaceWatch } from '../health/disk-space.ts'
-import type { MemoryWatch } from '../health/memory.ts'
+import type { DiskSpaceMonitor } from '../health/disk-space.ts'
+import type { MemoryMonitor } from '../health/memory.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
 import { registerCertificateMetrics, registerTokenMetrics } from './credential-metrics.ts'
-import { ServiceCounts, type ServiceSummary } from './service-counts.ts'
+import { ServiceCounter, type ServiceSummary } from './service-counts.ts'
 
 export interface MetricSources {
   /** The version of muster. */
@@ -30,24 +30,24 @@ export interface MetricSources {
   readonly catalog: MemberCatalog
   /** The data directory, and its disk usage. */
   readonly directory: string
-  readonly data: DiskUsage
+  readonly diskUsage: DiskUsage
   readonly tls: MemberTls
-  readonly space: Pick<SpaceWatch, 'boundBytes' | 'stage'>
-  readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
-  readonly time: Pick<ClusterTime, 'aheadMs'>
+  readonly space: Pick<DiskSpaceMonitor, 'databaseBytesMax' | 'stage'>
+  readonly memory: Pick<MemoryMonitor, 'memoryBytes' | 'limitBytes' | 'stage'>
+  readonly clusterTime: Pick<ClusterTime, 'aheadMs'>
   readonly freshness: FreshnessView
   readonly massExpiry: Pick<MassExpiryMonitor, 'totals'>
 }
 
 export function registerMetrics(metrics: Metrics, sources: MetricSources): void {
-  const { version, clusterId, store, directory, data, tls, space, memory, time } = sources
+  const { version, clusterId, store, directory, diskUsage, tls, space, memory, clusterTime } = sources
   metrics.labelledGauge('muster_build_info', 'The version of muster that runs.', ['version'], () => [[{ version }, 1]])
-  registerDiskMetrics(metrics, data, new DiskUsage(join(directory, 'db')), space)
+  registerDiskMetrics(metrics, diskUsage, new DiskUsage(join(directory, 'db')), space)
   registerMemoryMetrics(metrics, store, memory)
   metrics.gauge(
     'muster_clock_difference_seconds',
     'How far the clock of this member is behind those of most members; negative where it is ahead. 0: less than a second.',
-    () => time.aheadMs / 1000,
+    () => clusterTime.aheadMs / 1000,
   )
   registerCertificateMetrics(metrics, tls)
   registerTokenMetrics(metrics, store.auth)
@@ -61,7 +61,7 @@ export function registerMetrics(metrics: Metrics, sources: MetricSources): void 
     return store.history.clearedTo + 1
   })
   metrics.gauge('muster_watchers_catching_up', 'Watches that are catching up on past events.', () => {
-    return store.watchers.catchingUp
+    return store.watchers.catchingUpCount
   })
   metrics.gauge(
     'muster_data_age_seconds',
@@ -71,36 +71,38 @@ export function registerMetrics(metrics: Metrics, sources: MetricSources): void 
   metrics.gauge(
     'muster_slow_host_names',
     'Names whose look-up took a second or more in the last ten minutes.',
-    () => dnsCache.slowCount,
+    () => dnsCache.timedOutCount,
   )
   registerRenewalMetrics(metrics, sources.massExpiry)
-  const counts = new ServiceCounts(sources.catalog, store.auth)
-  metrics.registerPerScrape((own, mayRead) => registerServiceMetrics(own, counts.summarize(mayRead)))
+  const counts = new ServiceCounter(sources.catalog, store.auth)
+  metrics.registerPerScrape((scrapeMetrics, mayRead) =>
+    registerServiceMetrics(scrapeMetrics, counts.summarize(mayRead)),
+  )
 }
 
-function registerRenewalMetrics(metrics: Metrics, watch: MetricSources['massExpiry']): void {
+function registerRenewalMetrics(metrics: Metrics, monitor: MetricSources['massExpiry']): void {
   metrics.gauge(
     'muster_instances_overdue',
     'Instances that have missed a renewal, and will expire.',
-    () => watch.totals.overdue,
+    () => monitor.totals.overdue,
   )
   metrics.gauge(
     'muster_instances_unconfirmed',
     'Instances that --hold-mass-expiry keeps listed.',
-    () => watch.totals.unconfirmed,
+    () => monitor.totals.unconfirmed,
   )
   metrics.gauge(
     'muster_mass_expiry_services',
     'Services in which most instances have stopped renewing.',
-    () => watch.totals.services,
+    () => monitor.totals.services,
   )
 }
 
 function registerDiskMetrics(
   metrics: Metrics,
-  data: DiskUsage,
+  diskUsage: DiskUsage,
   database: DiskUsage,
-  space: Pick<SpaceWatch, 'boundBytes' | 'stage'>,
+  space: Pick<DiskSpaceMonitor, 'databaseBytesMax' | 'stage'>,
 ): void {
   metrics.gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
@@ -110,7 +112,7 @@ function registerDiskMetrics(
   metrics.gauge(
     'etcd_server_quota_backend_bytes',
     'What the database can grow to before writes that need more room may be refused: by --quota-backend-bytes or the size of the disk.',
-    () => space.boundBytes ?? Number.NaN,
+    () => space.databaseBytesMax ?? Number.NaN,
   )
   metrics.gauge(
     'muster_space_stage',
@@ -120,9 +122,9 @@ function registerDiskMetrics(
   metrics.gauge(
     'muster_disk_free_bytes',
     'Free space on the disk of the data directory.',
-    () => data.space?.freeBytes ?? Number.NaN,
+    () => diskUsage.space?.freeBytes ?? Number.NaN,
   )
-  metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.space?.allBytes ?? Number.NaN)
+  metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => diskUsage.space?.totalBytes ?? Number.NaN)
 }
 
 function registerMemoryMetrics(metrics: Metrics, store: StateMachine, memory: MetricSources['memory']): void {

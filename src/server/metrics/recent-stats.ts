@@ -9,7 +9,7 @@ import type { RequestCounts } from '../../platform/metrics.ts'
 /** Samples are taken at whole multiples of this interval in wall time, so the samples of all members line up. */
 const SAMPLE_INTERVAL_MS = 5_000
 /** One hour. 720 samples of 12 metrics, at 4 bytes each, take 35 KB. */
-const SAMPLES = 720
+const SAMPLES_MAX = 720
 /** The data directory is measured only once in this many samples, since it has hundreds of files. */
 const DATA_SIZE_EVERY_SAMPLES = 12
 /**
@@ -24,19 +24,19 @@ export interface StatSources {
   dataBytes(): number | undefined
   connections(): number
   watchers(): number
-  pending(): number
+  unappliedEntries(): number
 }
 
 export class RecentStats {
   readonly #sources: StatSources
   readonly #wallMs: () => number
-  readonly #ring = mapMetrics(() => new Float32Array(SAMPLES).fill(Number.NaN))
-  readonly #loop = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS })
+  readonly #ring = mapMetrics(() => new Float32Array(SAMPLES_MAX).fill(Number.NaN))
+  readonly #eventLoopDelay = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS })
   /** The numbers of the first and the latest sample, counted in intervals since 1970. */
-  #first = 1
-  #last = 0
-  #beganMs = performance.now()
-  #requests: RequestCounts = { reads: 0, writes: 0, timed: 0, ms: 0 }
+  #firstSample = 1
+  #lastSample = 0
+  #intervalStartMs = performance.now()
+  #requests: RequestCounts = { reads: 0, writes: 0, successes: 0, totalLatencyMs: 0 }
   #cpu = cpuUsage()
   #dataBytes = Number.NaN
   #syncs = 0
@@ -48,13 +48,13 @@ export class RecentStats {
   }
 
   start(stopping: AbortSignal): void {
-    this.#loop.enable()
-    stopping.addEventListener('abort', () => this.#loop.disable())
+    this.#eventLoopDelay.enable()
+    stopping.addEventListener('abort', () => this.#eventLoopDelay.disable())
     this.#scheduleSample(stopping)
   }
 
   /** Records the duration of a disk sync. */
-  synced(ms: number): void {
+  recordSync(ms: number): void {
     this.#syncs += 1
     this.#syncMs += ms
   }
@@ -62,25 +62,25 @@ export class RecentStats {
   /** Takes a sample. If the clock was set back, the history restarts. */
   sample(): void {
     const sampleNumber = Math.round(this.#wallMs() / SAMPLE_INTERVAL_MS)
-    if (sampleNumber === this.#last) return
-    if (this.#last === 0 || sampleNumber < this.#last) this.#first = sampleNumber
+    if (sampleNumber === this.#lastSample) return
+    if (this.#lastSample === 0 || sampleNumber < this.#lastSample) this.#firstSample = sampleNumber
     else
-      for (let at = Math.max(this.#last + 1, sampleNumber - SAMPLES); at < sampleNumber; at += 1)
+      for (let at = Math.max(this.#lastSample + 1, sampleNumber - SAMPLES_MAX); at < sampleNumber; at += 1)
         this.#write(at, undefined)
     this.#write(sampleNumber, this.#measure(sampleNumber))
-    this.#last = sampleNumber
+    this.#lastSample = sampleNumber
   }
 
   /** The latest sample. */
-  now(): Record<ReportMetricName, number | null> {
-    return mapMetrics((name) => this.#read(name, this.#last))
+  latest(): Record<ReportMetricName, number | null> {
+    return mapMetrics((name) => this.#read(name, this.#lastSample))
   }
 
   /** All samples after a time, the oldest first. */
-  since(ms: number): ReportMetricSeries {
-    const wanted = Math.min(Math.floor(ms / SAMPLE_INTERVAL_MS), this.#last) + 1
-    const first = Math.max(wanted, this.#first, this.#last - SAMPLES + 1)
-    const count = this.#last - first + 1
+  samplesSince(ms: number): ReportMetricSeries {
+    const wanted = Math.min(Math.floor(ms / SAMPLE_INTERVAL_MS), this.#lastSample) + 1
+    const first = Math.max(wanted, this.#firstSample, this.#lastSample - SAMPLES_MAX + 1)
+    const count = this.#lastSample - first + 1
     return {
       fromMs: first * SAMPLE_INTERVAL_MS,
       everyMs: SAMPLE_INTERVAL_MS,
@@ -99,43 +99,43 @@ export class RecentStats {
 
   #measure(sampleNumber: number): Record<ReportMetricName, number> {
     const nowMs = performance.now()
-    const seconds = (nowMs - this.#beganMs) / 1000
+    const seconds = (nowMs - this.#intervalStartMs) / 1000
     const requests = this.#sources.requests()
     const before = this.#requests
-    const processor = cpuUsage(this.#cpu)
+    const cpu = cpuUsage(this.#cpu)
     if (Number.isNaN(this.#dataBytes) || sampleNumber % DATA_SIZE_EVERY_SAMPLES === 0) {
       this.#dataBytes = this.#sources.dataBytes() ?? Number.NaN
     }
     const sample = {
       reads: (requests.reads - before.reads) / seconds,
       writes: (requests.writes - before.writes) / seconds,
-      requestMs: (requests.ms - before.ms) / (requests.timed - before.timed),
-      loopMs: Math.max(0, this.#loop.max / 1e6 - LOOP_RESOLUTION_MS),
-      processor: (processor.user + processor.system) / 1e6 / seconds,
+      requestMs: (requests.totalLatencyMs - before.totalLatencyMs) / (requests.successes - before.successes),
+      loopMs: Math.max(0, this.#eventLoopDelay.max / 1e6 - LOOP_RESOLUTION_MS),
+      processor: (cpu.user + cpu.system) / 1e6 / seconds,
       memoryBytes: memoryUsage.rss(),
       dataBytes: this.#dataBytes,
       connections: this.#sources.connections(),
       watchers: this.#sources.watchers(),
-      pending: this.#sources.pending(),
+      pending: this.#sources.unappliedEntries(),
       syncs: this.#syncs / seconds,
       syncMs: this.#syncMs / this.#syncs,
     }
-    this.#beganMs = nowMs
+    this.#intervalStartMs = nowMs
     this.#requests = requests
     this.#cpu = cpuUsage()
-    this.#loop.reset()
+    this.#eventLoopDelay.reset()
     this.#syncs = 0
     this.#syncMs = 0
     return sample
   }
 
   #write(sampleNumber: number, sample: Readonly<Record<ReportMetricName, number>> | undefined): void {
-    for (const name of METRIC_NAMES) this.#ring[name][sampleNumber % SAMPLES] = sample?.[name] ?? Number.NaN
+    for (const name of METRIC_NAMES) this.#ring[name][sampleNumber % SAMPLES_MAX] = sample?.[name] ?? Number.NaN
   }
 
   /** Four digits are enough for a chart, and short on the wire. */
   #read(name: ReportMetricName, sampleNumber: number): number | null {
-    const value = this.#ring[name][sampleNumber % SAMPLES] ?? Number.NaN
+    const value = this.#ring[name][sampleNumber % SAMPLES_MAX] ?? Number.NaN
     return Number.isFinite(value) ? Number(value.toPrecision(4)) : null
   }
 }

@@ -26,17 +26,17 @@ export interface ServiceSummary {
   readonly down: number
 }
 
-export class ServiceCounts {
+export class ServiceCounter {
   readonly #catalog: MemberCatalog
   readonly #auth: AuthSource
-  readonly #records: AuthRecords
+  readonly #authRecords: AuthRecords
   /** The cached result for scrapers without a login, of which there may be many. */
   #guestCache: { readonly version: number; readonly summary: ServiceSummary } | undefined
 
   constructor(catalog: MemberCatalog, auth: AuthSource) {
     this.#catalog = catalog
     this.#auth = auth
-    this.#records = new AuthRecords(() => auth)
+    this.#authRecords = new AuthRecords(() => auth)
   }
 
   async summarize(mayRead?: MayRead): Promise<ServiceSummary> {
@@ -60,6 +60,6 @@ export class ServiceCounts {
 
   #mayList(key: string, mayRead: MayRead): boolean {
     if (!this.#auth.enabled || mayRead?.(key) === true) return true
-    return guestMayAccess(this.#records, { key, write: false, recursive: true })
+    return guestMayAccess(this.#authRecords, { key, write: false, recursive: true })
   }
 }

@@ -18,32 +18,32 @@ export class Telemetry {
   /** @param lazyParts getters for components that are built later. They are called only while the member runs. */
   constructor(context: MemberContext, lazyParts: { port(): MemberPort; http(): HttpServer }) {
     this.#context = context
-    this.metrics = new Metrics({ ofProcess: context.runtime.isEmbedded !== true })
+    this.metrics = new Metrics({ collectProcessMetrics: context.runtime.isEmbedded !== true })
     this.stats = new RecentStats({
       requests: () => this.metrics.requests.counts(),
       dataBytes: () => lazyParts.port().dataBytes,
       connections: () => lazyParts.http().connections,
       watchers: () => lazyParts.http().watchers,
-      pending: () => lazyParts.port().raftView().lastIndex - lazyParts.port().appliedIndex,
+      unappliedEntries: () => lazyParts.port().raftView().lastIndex - lazyParts.port().appliedIndex,
     })
   }
 
   /** Records the duration of a disk sync. */
-  synced(ms: number): void {
+  recordSync(ms: number): void {
     this.metrics.observeSync(ms)
-    this.stats.synced(ms)
+    this.stats.recordSync(ms)
   }
 
   start(
     { store }: Replica,
-    { space, memory, time, freshness, massExpiry }: HealthMonitors,
+    { diskSpace, memory, clusterTime, freshness, massExpiry }: HealthMonitors,
     scrub: Scrub,
     catalog: MemberCatalog,
   ): void {
-    const { version, clusterId, usage, directory, tls, stopping } = this.#context
+    const { version, clusterId, diskUsage, directory, tls, stopping } = this.#context
     this.stats.start(stopping)
     scrub.registerMetrics(this.metrics)
-    const parts = { store, catalog, data: usage, tls, space, memory, time, freshness, massExpiry }
+    const parts = { store, catalog, diskUsage, tls, space: diskSpace, memory, clusterTime, freshness, massExpiry }
     registerMetrics(this.metrics, { version, clusterId, directory, ...parts })
   }
 }

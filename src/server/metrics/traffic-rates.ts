@@ -3,7 +3,7 @@
  *
  * etcd computes them over its last 200 messages. Polling counters once a second is just as current, and costs nothing per message.
  */
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 
 /** Counters since the process started. */
 export interface TrafficCounts {
@@ -33,7 +33,7 @@ export class TrafficMeter {
     this.#nowMs = nowMs
     this.#before = copyOf(counts)
     this.#polledMs = nowMs()
-    every(POLL_INTERVAL_MS, stopping, () => this.poll())
+    runEvery(POLL_INTERVAL_MS, stopping, () => this.poll())
   }
 
   /** The rates at the last poll. */

@@ -8,7 +8,7 @@ import type { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { hasBody } from '../../http/request/has-body.ts'
 
 /** `too large`: this body exceeds its limit. `too many`: all buffered bodies together have reached their limit. */
-export type BodyResult = { readonly body: Buffer | undefined } | { readonly fault: 'too large' | 'too many' }
+export type BodyResult = { readonly body: Buffer | undefined } | { readonly rejection: 'too large' | 'too many' }
 
 /**
  * Buffers a body. On success the caller must release the body's length from `bodyBudget`.
@@ -30,21 +30,21 @@ export function collectBody(
   const chunks: Buffer[] = []
   let bytes = 0
   let isDone = false
-  const refuse = (fault: 'too large' | 'too many'): void => {
+  const reject = (rejection: 'too large' | 'too many'): void => {
     isDone = true
     bodyBudget.release(socket, bytes)
     chunks.length = 0
     request.resume()
-    done({ fault })
+    done({ rejection })
   }
   if (Number(length ?? 0) > bytesMax) {
-    refuse('too large')
+    reject('too large')
     return
   }
   request.on('data', (chunk: Buffer) => {
     if (isDone) return
-    if (bytes + chunk.length > bytesMax) refuse('too large')
-    else if (!bodyBudget.tryAcquire(socket, chunk.length)) refuse('too many')
+    if (bytes + chunk.length > bytesMax) reject('too large')
+    else if (!bodyBudget.tryAcquire(socket, chunk.length)) reject('too many')
     else {
       bytes += chunk.length
       chunks.push(chunk)

@@ -1,5 +1,6 @@
 /**
- * Configures a proxy to reach its cluster through a connection file, like any client. It then needs no peer certificate.
+ * Configures a proxy to reach its cluster through a connection file (endpoints, CA and token), like any client. It then needs no peer
+ * certificate.
  *
  * The proxy finds the members at their client URLs, and adds the file's current token to requests. A program such as Traefik, which reads
  * its credentials only once, thus keeps working when the token is rotated.
@@ -7,7 +8,7 @@
 
 import type { ConnectionOptions } from 'node:tls'
 import { Members } from '../../client/cluster/members.ts'
-import { readConnection } from '../../client/transport/connection-file.ts'
+import { readConnectionFile } from '../../client/transport/connection-file.ts'
 import { ClientCredentials, type ClientTls } from '../../client/transport/credentials.ts'
 import { Http } from '../../client/transport/http.ts'
 import { UndiciTransport } from '../../client/transport/undici-transport.ts'
@@ -22,7 +23,7 @@ const LOOPBACK = /^(127\.|::1$)/
 /** In this mode the `peerUrls` are client URLs. */
 type ConnectionFileOptions = Pick<
   ProxyServerOptions,
-  'peerUrls' | 'givenUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'saveCluster'
+  'peerUrls' | 'configuredUrls' | 'findPeers' | 'fetchMemberList' | 'tls' | 'defaultAuthorization' | 'saveCluster'
 >
 
 /** @throws MemberError MUSTER_PROXY_CONNECTION */
@@ -32,25 +33,25 @@ export function optionsFromConnectionFile(
   timeoutMs: number,
 ): ConnectionFileOptions {
   const sources = { auth: { connectionFile }, tls: { connectionFile } }
-  const isLocal = listenClientUrls.every(({ host }) => LOOPBACK.test(host))
+  const isLoopbackOnly = listenClientUrls.every(({ host }) => LOOPBACK.test(host))
   let credentials: ClientCredentials
   try {
     credentials = new ClientCredentials({ ...sources, logger: log })
-    if (credentials.authorization !== undefined && !isLocal)
+    if (credentials.authorization !== undefined && !isLoopbackOnly)
       throw new RangeError(
         `whoever reaches this proxy would get the token of ${connectionFile}: listen on loopback, or remove the token`,
       )
   } catch (error) {
     throw new MemberError('MUSTER_PROXY_CONNECTION', (error as Error).message, error)
   }
-  let trust: { readonly tls: ClientTls; readonly options: ConnectionOptions } | undefined
-  const { endpoints } = readConnection(connectionFile)
+  let cachedTls: { readonly tls: ClientTls; readonly options: ConnectionOptions } | undefined
+  const { endpoints } = readConnectionFile(connectionFile)
   return {
     peerUrls: endpoints,
-    givenUrls: endpoints,
-    findPeers: async () => readConnection(connectionFile).endpoints,
+    configuredUrls: endpoints,
+    findPeers: async () => readConnectionFile(connectionFile).endpoints,
     saveCluster: () => {},
-    list: async (url) => {
+    fetchMemberList: async (url) => {
       const options = { endpoints: [url], tls: sources.tls, timeoutMs, retry: { attemptsMax: 1 } }
       const http = new Http(options, (settings) => new UndiciTransport(settings))
       const listed = await new Members(http).list().finally(() => http.close())
@@ -67,18 +68,18 @@ export function optionsFromConnectionFile(
         clientURLs.some((clientUrl) => URL.parse(clientUrl)?.origin === origin),
       )
       if (!isAdvertised && pathname === '/') members.push({ clientURLs: [origin], peerURLs: [url] })
-      return { members, identity: http.cluster.identity }
+      return { members, identity: http.clusterGuard.identity }
     },
     tls: {
       connectOptions: () => {
         const tls = credentials.tls()
-        if (trust?.tls !== tls) trust = { tls, options: verifyingOptions(tls) }
-        return trust.options
+        if (cachedTls?.tls !== tls) cachedTls = { tls, options: verifyingOptions(tls) }
+        return cachedTls.options
       },
     },
-    login: () => {
+    defaultAuthorization: () => {
       credentials.rereadTokenIfDue()
-      return isLocal ? credentials.authorization : undefined
+      return isLoopbackOnly ? credentials.authorization : undefined
     },
   }
 }

@@ -5,19 +5,19 @@
  * members.
  */
 import type { ServerResponse } from 'node:http'
+import { ClusterGuard, type ClusterGuardClient } from '../../client/failover/cluster-guard.ts'
 import type { EndpointSelector } from '../../client/failover/endpoint-selector.ts'
 import { MEMBERS_PATH } from '../../client/failover/fetch-identity.ts'
-import { OwnCluster, type OwnClusterPort } from '../../client/failover/own-cluster.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { HangDetector } from './hang-detector.ts'
 import { type ProbeResult, probe } from './probe.ts'
 import type { ProxiedRequest, ProxyContext } from './proxied-request.ts'
 
-export interface FailoverOptions extends Pick<OwnClusterPort, 'isGiven' | 'refresh'> {
+export interface FailoverOptions extends Pick<ClusterGuardClient, 'isGiven' | 'refresh'> {
   /** The cluster identity saved by an earlier run. */
   readonly identity?: ClusterIdentity | undefined
   readonly endpoints: EndpointSelector
-  readonly port: Pick<ProxyContext, 'dispatcherFor' | 'proxyId'>
+  readonly context: Pick<ProxyContext, 'dispatcherFor' | 'proxyId'>
   /** The timeout of a probe, and the delay between two rounds of probes. */
   readonly probeMs: number
   readonly log: { warn(fields: object, message: string): void }
@@ -25,7 +25,7 @@ export interface FailoverOptions extends Pick<OwnClusterPort, 'isGiven' | 'refre
 
 /** Starts probing as soon as it is constructed. */
 export class Failover {
-  readonly cluster: OwnCluster
+  readonly cluster: ClusterGuard
   readonly #options: FailoverOptions
   readonly #hangDetector: HangDetector
   /** At most one for each client connection. */
@@ -36,7 +36,7 @@ export class Failover {
   constructor(options: FailoverOptions) {
     const { endpoints, probeMs, isGiven, refresh, log } = options
     this.#options = options
-    const port: OwnClusterPort = {
+    const ownClusterPort: ClusterGuardClient = {
       urls: () => endpoints.all,
       isGiven,
       refresh,
@@ -44,11 +44,11 @@ export class Failover {
         this.#probe(url, path).then((response) => (response?.status === 200 ? response : undefined)),
       warn: (fields, message) => log.warn(fields, message),
     }
-    this.cluster = new OwnCluster(port, options.identity)
+    this.cluster = new ClusterGuard(ownClusterPort, options.identity)
     this.#hangDetector = new HangDetector({
       intervalMs: probeMs,
-      inUse: () => this.#inUse(),
-      all: () => endpoints.all,
+      urlsInUse: () => this.#urlsInUse(),
+      allUrls: () => endpoints.all,
       isHealthy: (url) => this.#isHealthy(url),
       failOver: (url, healthyUrl) => this.#failOver(url, healthyUrl),
     })
@@ -56,7 +56,7 @@ export class Failover {
   }
 
   /** The members that are currently usable, in order of preference. */
-  available(): readonly string[] {
+  availableUrls(): readonly string[] {
     const { endpoints } = this.#options
     return endpoints.ordered().filter((url) => !endpoints.isAvoided(url) && !this.cluster.isForeign(url))
   }
@@ -73,8 +73,8 @@ export class Failover {
   }
 
   #probe(url: string, path: string): Promise<ProbeResult | undefined> {
-    const { port, probeMs } = this.#options
-    return probe(port.dispatcherFor(url), path, port.proxyId, probeMs)
+    const { context, probeMs } = this.#options
+    return probe(context.dispatcherFor(url), path, context.proxyId, probeMs)
   }
 
   /**
@@ -87,14 +87,14 @@ export class Failover {
     if (response === undefined && url === this.#verifiedUrl) this.#verifiedUrl = undefined
     if (response === undefined || response.status >= 500) return false
     if (cluster.identity === undefined || (url === this.#verifiedUrl && !cluster.isForeign(url))) return true
-    const listed = await this.#probe(url, MEMBERS_PATH)
-    if (listed === undefined || !(await cluster.accepts(url, listed.identity))) return false
+    const membersResponse = await this.#probe(url, MEMBERS_PATH)
+    if (membersResponse === undefined || !(await cluster.acceptsResponse(url, membersResponse.identity))) return false
     this.#verifiedUrl = url
     return true
   }
 
   /** The member that gets the next request, and the members on which reads and watches are waiting. */
-  #inUse(): ReadonlySet<string> {
+  #urlsInUse(): ReadonlySet<string> {
     const urls = new Set(this.#options.endpoints.all.slice(0, 1))
     for (const { waitingOnUrl } of this.#requests) if (waitingOnUrl !== undefined) urls.add(waitingOnUrl)
     return urls

@@ -10,9 +10,9 @@ export interface HangDetectorOptions {
   /** The delay between the end of one round and the next. */
   readonly intervalMs: number
   /** The members on which clients currently depend. */
-  readonly inUse: () => ReadonlySet<string>
+  readonly urlsInUse: () => ReadonlySet<string>
   /** Every member. */
-  readonly all: () => readonly string[]
+  readonly allUrls: () => readonly string[]
   /** Resolves within a bounded time, and never rejects. */
   readonly isHealthy: (url: string) => Promise<boolean>
   readonly failOver: (url: string, healthyUrl: string) => void
@@ -40,11 +40,11 @@ export class HangDetector {
 
   /** Probes each member in use once, and fails over from those that hang. */
   async probeRound(): Promise<void> {
-    await Promise.all([...this.#options.inUse()].map((url) => this.#check(url)))
+    await Promise.all([...this.#options.urlsInUse()].map((url) => this.#check(url)))
   }
 
   async #check(url: string): Promise<void> {
-    const others = this.#options.all().filter((other) => other !== url)
+    const others = this.#options.allUrls().filter((other) => other !== url)
     if (others.length === 0 || (await this.#isHealthy(url))) return
     const healthyUrl = await this.#firstHealthy(others)
     if (healthyUrl === undefined || (await this.#isHealthy(url)) || this.#isStopped) return

@@ -22,8 +22,10 @@ const DROPPED_REQUEST_HEADERS = new Set([...HOP_BY_HOP, 'content-length', 'expec
 export const PROXY_CHAIN_HEADER = 'muster-proxies'
 
 /**
- * Returns the headers for the member, as a flat list of names and values. @param raw the headers as received, in the same form. @param
- * proxyId the id of this proxy.
+ * Returns the headers for the member, as a flat list of names and values.
+ *
+ * @param raw the headers as received, in the same form.
+ * @param proxyId the id of this proxy.
  */
 export function requestHeaders(
   raw: readonly string[],
@@ -31,7 +33,7 @@ export function requestHeaders(
   bodyBytes: number,
   proxyId: string,
 ): string[] {
-  const named = namedByConnection(raw)
+  const connectionHeaders = headersListedInConnection(raw)
   const pairs: string[] = []
   let forwarded = ''
   let proxyChain = ''
@@ -41,7 +43,7 @@ export function requestHeaders(
     const lower = name.toLowerCase()
     if (lower === 'x-forwarded-for') forwarded += forwarded === '' ? value : `, ${value}`
     else if (lower === PROXY_CHAIN_HEADER) proxyChain += `${value}, `
-    else if (!DROPPED_REQUEST_HEADERS.has(lower) && !named?.has(lower)) pairs.push(name, value)
+    else if (!DROPPED_REQUEST_HEADERS.has(lower) && !connectionHeaders?.has(lower)) pairs.push(name, value)
   }
   if (clientAddress !== undefined) forwarded += forwarded === '' ? clientAddress : `, ${clientAddress}`
   if (forwarded !== '') pairs.push('X-Forwarded-For', forwarded)
@@ -64,18 +66,18 @@ export function withHostForwarded(raw: readonly string[]): readonly string[] {
 /** Returns the headers for the client, as a flat list of names and values. @param raw the member's headers in the same form. */
 export function responseHeaders(raw: readonly (string | Buffer)[]): string[] {
   const texts = raw.map((text) => (typeof text === 'string' ? text : text.toString('latin1')))
-  const named = namedByConnection(texts)
+  const connectionHeaders = headersListedInConnection(texts)
   const pairs: string[] = []
   for (let at = 0; at < texts.length; at += 2) {
     const name = texts[at] as string
     const lower = name.toLowerCase()
-    if (!HOP_BY_HOP.has(lower) && !named?.has(lower)) pairs.push(name, texts[at + 1] as string)
+    if (!HOP_BY_HOP.has(lower) && !connectionHeaders?.has(lower)) pairs.push(name, texts[at + 1] as string)
   }
   return pairs
 }
 
 /** The additional hop-by-hop headers that `Connection` lists, or undefined if there are none. */
-function namedByConnection(raw: readonly string[]): ReadonlySet<string> | undefined {
+function headersListedInConnection(raw: readonly string[]): ReadonlySet<string> | undefined {
   for (let at = 0; at < raw.length; at += 2) {
     if ((raw[at] as string).toLowerCase() !== 'connection') continue
     const names = (raw[at + 1] as string).toLowerCase().split(',')

@@ -2,7 +2,7 @@
  * Keeps the proxy's list of members up to date by polling their peer URLs.
  */
 
-import type { OwnCluster } from '../../client/failover/own-cluster.ts'
+import type { ClusterGuard } from '../../client/failover/cluster-guard.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 
 /** One member's entry in the list. */
@@ -20,14 +20,14 @@ export interface MemberListRefresherOptions {
   /** The initial peer URLs. At least one. */
   readonly peerUrls: readonly string[]
   /** The URLs from the configuration. Only these may switch the proxy to another cluster. */
-  readonly givenUrls: readonly string[]
+  readonly configuredUrls: readonly string[]
   /** Resolves the configured URLs again, if they can change. Called when none of the known members responds. */
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
-  readonly refreshMs: number
+  readonly refreshIntervalMs: number
   /** Fetches the member list from one peer URL. Rejects if there is no response. */
-  readonly list: (peerUrl: string) => Promise<ProxyMemberList>
+  readonly fetchMemberList: (peerUrl: string) => Promise<ProxyMemberList>
   /** Decides whether a list comes from our cluster. */
-  readonly cluster: Pick<OwnCluster, 'identity' | 'matches' | 'accepts'>
+  readonly cluster: Pick<ClusterGuard, 'identity' | 'matches' | 'acceptsResponse'>
   /** Called whenever the list has changed. */
   readonly onChange: (clientUrls: readonly string[], peerUrls: readonly string[]) => void
   readonly log: {
@@ -42,7 +42,7 @@ const FAST_REFRESH_MS = 1000
 export class MemberListRefresher {
   readonly #options: MemberListRefresherOptions
   #peerUrls: readonly string[]
-  #givenUrls: readonly string[]
+  #configuredUrls: readonly string[]
   #lastListJson = ''
   #hasClientUrls = false
   /** The logged reasons why no member responded in the last round. */
@@ -55,7 +55,7 @@ export class MemberListRefresher {
   constructor(options: MemberListRefresherOptions) {
     this.#options = options
     this.#peerUrls = options.peerUrls
-    this.#givenUrls = options.givenUrls
+    this.#configuredUrls = options.configuredUrls
   }
 
   /** Refreshes now, unless a refresh is in progress, and then periodically. */
@@ -66,9 +66,9 @@ export class MemberListRefresher {
   }
 
   /** Whether the configuration has a URL with the same origin. */
-  isGiven(url: string): boolean {
+  isConfiguredUrl(url: string): boolean {
     const origin = URL.parse(url)?.origin
-    return this.#givenUrls.some((given) => URL.parse(given)?.origin === origin)
+    return this.#configuredUrls.some((configured) => URL.parse(configured)?.origin === origin)
   }
 
   stop(): void {
@@ -92,7 +92,7 @@ export class MemberListRefresher {
     const reasons: string[] = []
     const members =
       (await this.#fetchFromFirst(this.#peerUrls, reasons)) ??
-      (await this.#fetchFromFirst(await this.#otherPeers(), reasons))
+      (await this.#fetchFromFirst(await this.#untriedConfiguredUrls(), reasons))
     if (this.#stopped) return
     if (members !== undefined) this.#update(members)
     else if (reasons.join('; ') !== this.#lastFailure) {
@@ -102,14 +102,14 @@ export class MemberListRefresher {
       )
     }
     this.#lastFailure = members === undefined ? reasons.join('; ') : ''
-    this.#scheduleRefresh(this.#hasClientUrls ? this.#options.refreshMs : FAST_REFRESH_MS)
+    this.#scheduleRefresh(this.#hasClientUrls ? this.#options.refreshIntervalMs : FAST_REFRESH_MS)
   }
 
-  async #otherPeers(): Promise<readonly string[]> {
+  async #untriedConfiguredUrls(): Promise<readonly string[]> {
     if (this.#stopped) return []
-    const alreadyTried = this.#peerUrls.filter((url) => this.isGiven(url))
-    this.#givenUrls = (await this.#options.findPeers?.().catch(() => undefined)) ?? this.#givenUrls
-    return this.#givenUrls.filter((url) => !alreadyTried.includes(url))
+    const alreadyTried = this.#peerUrls.filter((url) => this.isConfiguredUrl(url))
+    this.#configuredUrls = (await this.#options.findPeers?.().catch(() => undefined)) ?? this.#configuredUrls
+    return this.#configuredUrls.filter((url) => !alreadyTried.includes(url))
   }
 
   async #fetchFromFirst(peerUrls: readonly string[], reasons: string[]): Promise<readonly MemberUrls[] | undefined> {
@@ -117,7 +117,7 @@ export class MemberListRefresher {
     const foreign = new Map<string, ProxyMemberList & { readonly identity: ClusterIdentity }>()
     for (const peerUrl of peerUrls) {
       try {
-        const { members, identity = { clusterId: '' } } = await this.#options.list(peerUrl)
+        const { members, identity = { clusterId: '' } } = await this.#options.fetchMemberList(peerUrl)
         if (this.#stopped) return undefined
         if (members.length === 0) reasons.push(`${peerUrl} lists no members`)
         else if (cluster.matches(peerUrl, identity)) return members
@@ -129,7 +129,7 @@ export class MemberListRefresher {
     }
     // Consider other clusters last. Just after a start no client URL is known at which our own cluster could prove that it is healthy.
     for (const [peerUrl, { members, identity }] of foreign) {
-      if (await cluster.accepts(peerUrl, identity)) return members
+      if (await cluster.acceptsResponse(peerUrl, identity)) return members
       reasons.push(`${peerUrl} belongs to another cluster`)
     }
     return undefined

@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
-import type { OwnCluster } from '../../client/failover/own-cluster.ts'
+import type { ClusterGuard } from '../../client/failover/cluster-guard.ts'
 import { OtherClusterError } from '../../client/transport/failures.ts'
 import { isFromBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
@@ -34,7 +34,7 @@ export interface ProxyContext {
   /** The unique id of this proxy. */
   readonly proxyId: string
   /** The timeout for a member's response headers, except for watches. */
-  readonly responseMsMax: number
+  readonly responseTimeoutMs: number
   /** `Authorization` for requests that have none. */
   readonly login?: (() => string | undefined) | undefined
   /** Returns the connection pool for a member's URL. */
@@ -43,7 +43,7 @@ export interface ProxyContext {
   /** The member could not be reached, or the connection broke. */
   onMemberFailure(url: string, error: Error): void
   /** CORS headers as a flat list of names and values, for a response that has none. May be empty. */
-  cors(request: IncomingMessage): readonly string[]
+  corsHeaders(request: IncomingMessage): readonly string[]
   /** Called once, when the request ends. `dropReason` is undefined if a complete response was forwarded. */
   onFinished(method: string, dropReason: 'no_endpoint' | 'unreachable' | 'broken_off' | 'client_left' | undefined): void
 }
@@ -63,7 +63,7 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
   #isSent = false
   #isResponding = false
   #isDone = false
-  #cluster: OwnCluster | undefined
+  #cluster: ClusterGuard | undefined
   /**
    * undici's callbacks, deferred while a response with an unexpected cluster id is verified. The response is paused, so these are at most
    * one chunk and the end.
@@ -87,12 +87,12 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     this.#isWatch = isWatch
     const raw = isFromBrowser(request.headers) ? withHostForwarded(request.rawHeaders) : request.rawHeaders
     this.#headers = requestHeaders(raw, request.socket.remoteAddress, body?.length ?? 0, context.proxyId)
-    const login = request.headers.authorization === undefined ? context.login?.() : undefined
-    if (login !== undefined) this.#headers.push('Authorization', login)
+    const defaultAuthorization = request.headers.authorization === undefined ? context.login?.() : undefined
+    if (defaultAuthorization !== undefined) this.#headers.push('Authorization', defaultAuthorization)
     this.#isSafe = request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS'
   }
 
-  start(cluster: OwnCluster): void {
+  start(cluster: ClusterGuard): void {
     this.#cluster = cluster
     this.#response.on('close', () => {
       if (this.#isDone) return
@@ -141,23 +141,23 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     if (headers['x-muster-login'] === 'unconfirmed' && this.#urlIndex + 1 < this.#urls.length)
       return controller.abort(new LoginUnconfirmedError())
     const raw = controller.rawHeaders
-    const pairs = Array.isArray(raw) ? responseHeaders(raw) : []
-    const startResponse = (): void => this.#startResponse(status, statusText, pairs)
-    const seen = parseIdentityHeaders(headers)
-    if (this.#cluster?.matches(this.#urls[this.#urlIndex] as string, seen) === false)
-      void this.#verifyCluster(controller, seen, startResponse)
+    const headerPairs = Array.isArray(raw) ? responseHeaders(raw) : []
+    const startResponse = (): void => this.#startResponse(status, statusText, headerPairs)
+    const responseIdentity = parseIdentityHeaders(headers)
+    if (this.#cluster?.matches(this.#urls[this.#urlIndex] as string, responseIdentity) === false)
+      void this.#verifyCluster(controller, responseIdentity, startResponse)
     else startResponse()
   }
 
   async #verifyCluster(
     controller: Dispatcher.DispatchController,
-    seen: ClusterIdentity,
+    responseIdentity: ClusterIdentity,
     startResponse: () => void,
   ): Promise<void> {
     const deferred = [startResponse]
     this.#deferred = deferred
     controller.pause()
-    const isOurs = await this.#cluster?.accepts(this.#urls[this.#urlIndex] as string, seen)
+    const isOurs = await this.#cluster?.acceptsResponse(this.#urls[this.#urlIndex] as string, responseIdentity)
     if (!isOurs) controller.abort(new OtherClusterError())
     this.#deferred = undefined
     if (this.#isDone) return
@@ -166,17 +166,17 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     controller.resume()
   }
 
-  #startResponse(status: number, statusText: string | undefined, pairs: string[]): void {
+  #startResponse(status: number, statusText: string | undefined, headerPairs: string[]): void {
     this.#isResponding = true
     this.#context.onMemberSuccess(this.#urls[this.#urlIndex] as string)
-    if (!pairs.some((text) => text.toLowerCase() === 'access-control-allow-origin')) {
-      pairs.unshift(...this.#context.cors(this.#request))
+    if (!headerPairs.some((text) => text.toLowerCase() === 'access-control-allow-origin')) {
+      headerPairs.unshift(...this.#context.corsHeaders(this.#request))
     }
     const response = this.#response
     response.sendDate = false
     if (response.shouldKeepAlive && this.#request.httpVersionMinor === 1) response.removeHeader('Connection')
-    if (statusText === undefined) response.writeHead(status, pairs)
-    else response.writeHead(status, statusText, pairs)
+    if (statusText === undefined) response.writeHead(status, headerPairs)
+    else response.writeHead(status, statusText, headerPairs)
     // A watcher may receive nothing but the headers for a long time.
     response.flushHeaders()
   }
@@ -226,7 +226,7 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
         headers: this.#headers,
         body: this.#requestBody(),
         // A member that hangs keeps its connections open, so a timeout is needed.
-        ...(this.#isWatch ? {} : { headersTimeout: this.#context.responseMsMax }),
+        ...(this.#isWatch ? {} : { headersTimeout: this.#context.responseTimeoutMs }),
       },
       this,
     )

@@ -14,7 +14,7 @@ import { withHostCheck } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
-import { send, sendEarly, sendMessage, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
+import { send, sendAndClose, sendMessage, TEXT_HEADERS, TEXT_TYPE } from '../../http/response/send.ts'
 import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-identity.ts'
 import type { Log } from '../../platform/logger.ts'
 import { Metrics } from '../../platform/metrics.ts'
@@ -30,22 +30,22 @@ export interface ProxyServerOptions {
   readonly isReadonly: boolean
   /** The initial URLs from which the member list is fetched. */
   readonly peerUrls: readonly string[]
-  /** See `MemberListRefresherOptions`. Defaults to `peerUrls`. */
-  readonly givenUrls?: readonly string[]
+  /** The URLs from the configuration, which alone may switch the proxy to another cluster. Defaults to `peerUrls`. */
+  readonly configuredUrls?: readonly string[]
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
   /** The identity of the cluster that an earlier run served. */
   readonly identity?: ClusterIdentity | undefined
   readonly failureWaitMs: number
-  readonly refreshMs: number
-  readonly dialMsMax: number
-  readonly writeMsMax: number
-  readonly readMsMax: number
+  readonly refreshIntervalMs: number
+  readonly dialTimeoutMs: number
+  readonly writeTimeoutMs: number
+  readonly readTimeoutMs: number
   /** The timeout for a member's response headers, except for watches. */
-  readonly responseMsMax: number
-  /** See `FailoverOptions`. */
+  readonly responseTimeoutMs: number
+  /** The timeout of a health probe, and the delay between two rounds of probes. */
   readonly probeMs: number
   /** Fetches the member list from one peer URL. */
-  readonly list: (peerUrl: string) => Promise<ProxyMemberList>
+  readonly fetchMemberList: (peerUrl: string) => Promise<ProxyMemberList>
   /** Persists the members' peer URLs and their cluster's identity. */
   readonly saveCluster: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
   readonly log: Log
@@ -60,7 +60,7 @@ export interface ProxyServerOptions {
   /** TLS for connections to members. */
   readonly tls?: UpstreamTls | undefined
   /** `Authorization` for requests that have none. */
-  readonly login?: () => string | undefined
+  readonly defaultAuthorization?: () => string | undefined
   /** Uniform in [0, 1), for shuffling the members. Defaults to `Math.random`. */
   readonly random?: () => number
 }
@@ -81,8 +81,8 @@ export class ProxyServer {
   readonly #cors: Cors
   readonly #bodyBudget: SharedLimit
   readonly #metrics = new Metrics()
-  readonly #requests = new Map<string, number>()
-  readonly #dropped = new Map<string, number>()
+  readonly #requestCounts = new Map<string, number>()
+  readonly #dropCounts = new Map<string, number>()
   readonly #context: ProxyContext
   /** The open watch responses. */
   readonly #watches = new Set<ServerResponse>()
@@ -100,15 +100,16 @@ export class ProxyServer {
     this.#cors = new Cors(options.cors)
     this.#bodyBudget = new SharedLimit(this.#limits.bodiesBytesMax)
     this.#endpoints = new EndpointSelector([], () => options.failureWaitMs)
-    const { dialMsMax, writeMsMax, readMsMax, tls, probeMs, identity } = options
+    const { dialTimeoutMs, writeTimeoutMs, readTimeoutMs, tls, probeMs, identity } = options
     let resolveHasMembers = (): void => {}
     this.hasMembers = new Promise((done) => {
       resolveHasMembers = done
     })
     this.#context = {
       proxyId: randomUUID(),
-      login: options.login,
-      responseMsMax: readMsMax > 0 ? Math.min(readMsMax, options.responseMsMax) : options.responseMsMax,
+      login: options.defaultAuthorization,
+      responseTimeoutMs:
+        readTimeoutMs > 0 ? Math.min(readTimeoutMs, options.responseTimeoutMs) : options.responseTimeoutMs,
       dispatcherFor: (url) => this.#upstreams.dispatcherFor(url),
       onMemberSuccess: (url) => this.#endpoints.markHealthy(url),
       onMemberFailure: (url, error) => {
@@ -117,25 +118,31 @@ export class ProxyServer {
         log.warn({ url, reason: error.message }, 'a member could not be reached, and is skipped for a while')
         this.#memberList.refreshSoon()
       },
-      cors: (request) => this.#cors.pairs(request),
+      corsHeaders: (request) => this.#cors.headersFor(request),
       onFinished: (_method, dropReason) => this.#onFinished(dropReason),
     }
     this.#failover = new Failover({
       endpoints: this.#endpoints,
-      port: this.#context,
-      isGiven: (url) => this.#memberList.isGiven(url),
+      context: this.#context,
+      isGiven: (url) => this.#memberList.isConfiguredUrl(url),
       refresh: () => this.#memberList.refresh(),
       identity,
       probeMs,
       log,
     })
-    this.#upstreams = new Upstreams({ dialMsMax, writeMsMax, readMsMax, tls, guard: this.#failover.cluster })
+    this.#upstreams = new Upstreams({
+      dialTimeoutMs,
+      writeTimeoutMs,
+      readTimeoutMs,
+      tls,
+      guard: this.#failover.cluster,
+    })
     this.#memberList = new MemberListRefresher({
       peerUrls: options.peerUrls,
-      givenUrls: options.givenUrls ?? options.peerUrls,
-      refreshMs: options.refreshMs,
+      configuredUrls: options.configuredUrls ?? options.peerUrls,
+      refreshIntervalMs: options.refreshIntervalMs,
       findPeers: options.findPeers,
-      list: options.list,
+      fetchMemberList: options.fetchMemberList,
       cluster: this.#failover.cluster,
       onChange: (clientUrls, peerUrls) => {
         this.#endpoints.set(shuffled(clientUrls, options.random))
@@ -147,8 +154,12 @@ export class ProxyServer {
       },
       log,
     })
-    const forBrowsers = { ownNames: options.ownNames, hasCertificateFor: options.hasCertificateFor, cors: this.#cors }
-    const listener = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
+    const browserOptions = {
+      ownNames: options.ownNames,
+      hasCertificateFor: options.hasCertificateFor,
+      cors: this.#cors,
+    }
+    const listener = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), browserOptions)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#registerMetrics()
     void this.#memberList.refresh()
@@ -182,9 +193,9 @@ export class ProxyServer {
     const [path] = (request.url ?? '').split('?', 1)
     if (path === PROXY_CONFIG_PATH) {
       request.resume()
-      const body = `${JSON.stringify({ endpoints: this.#failover.available() })}\n`
+      const body = `${JSON.stringify({ endpoints: this.#failover.availableUrls() })}\n`
       if (method === 'GET') send(response, 200, ['Content-Type', TEXT_TYPE], body)
-      else send(response, 405, ['Allow', 'GET', ...TEXT_PAIRS], 'Method Not Allowed\n')
+      else send(response, 405, ['Allow', 'GET', ...TEXT_HEADERS], 'Method Not Allowed\n')
     } else if (path === '/metrics') {
       request.resume()
       void this.#metrics.text().then((text) => {
@@ -216,7 +227,7 @@ export class ProxyServer {
       this.#watches.add(response)
       response.once('close', () => this.#watches.delete(response))
     }
-    this.#requests.set(method, (this.#requests.get(method) ?? 0) + 1)
+    this.#requestCounts.set(method, (this.#requestCounts.get(method) ?? 0) + 1)
     this.#inFlight += 1
     let bytes = 0
     response.once('close', () => {
@@ -224,10 +235,10 @@ export class ProxyServer {
       this.#bodyBudget.release(request.socket, bytes)
     })
     collectBody(request, this.#limits.bodyBytesMax, this.#bodyBudget, (result) => {
-      if ('fault' in result) {
-        const [status, text] = result.fault === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
+      if ('rejection' in result) {
+        const [status, text] = result.rejection === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
         const type = ['Content-Type', 'application/json']
-        sendEarly(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
+        sendAndClose(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
         return
       }
       bytes = result.body?.length ?? 0
@@ -238,7 +249,14 @@ export class ProxyServer {
       }
       // The response to a GET does not depend on its body, and not every member would read it.
       const body = method === 'GET' || method === 'HEAD' ? undefined : result.body
-      const proxied = new ProxiedRequest(this.#context, request, response, body, this.#failover.available(), isWatch)
+      const proxied = new ProxiedRequest(
+        this.#context,
+        request,
+        response,
+        body,
+        this.#failover.availableUrls(),
+        isWatch,
+      )
       this.#failover.run(proxied, response)
     })
   }
@@ -256,18 +274,23 @@ export class ProxyServer {
 
   #onFinished(dropReason: DropReason): void {
     if (dropReason === undefined) return
-    this.#dropped.set(dropReason, (this.#dropped.get(dropReason) ?? 0) + 1)
+    this.#dropCounts.set(dropReason, (this.#dropCounts.get(dropReason) ?? 0) + 1)
     if (dropReason === 'no_endpoint') this.#memberList.refreshSoon()
   }
 
   #registerMetrics(): void {
     const metrics = this.#metrics
-    metrics.labelledCounter('etcd_proxy_requests_total', 'Requests that clients sent.', 'method', () => this.#requests)
+    metrics.labelledCounter(
+      'etcd_proxy_requests_total',
+      'Requests that clients sent.',
+      'method',
+      () => this.#requestCounts,
+    )
     const dropped = 'Requests that got no complete answer from a member, by reason.'
-    metrics.labelledCounter('etcd_proxy_dropped_total', dropped, 'proxying_error', () => this.#dropped)
+    metrics.labelledCounter('etcd_proxy_dropped_total', dropped, 'proxying_error', () => this.#dropCounts)
     metrics.gauge('muster_proxy_requests_in_flight', 'Requests that wait or stream.', () => this.#inFlight)
     metrics.gauge('muster_proxy_endpoints', 'Client URLs of members.', () => this.#endpoints.all.length)
     const available = 'Client URLs that are asked now.'
-    metrics.gauge('muster_proxy_endpoints_available', available, () => this.#failover.available().length)
+    metrics.gauge('muster_proxy_endpoints_available', available, () => this.#failover.availableUrls().length)
   }
 }

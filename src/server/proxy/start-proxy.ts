@@ -8,14 +8,14 @@ import type { Logger } from 'pino'
 import { fetchListing } from '../../peer/listing.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { messageOf } from '../../platform/coded-error.ts'
-import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
+import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import { StoreError } from '../../store/errors.ts'
 import { peerUrlsOf, resolvePeers } from '../bootstrap/initial-cluster.ts'
 import type { Config, InitialClusterMember } from '../config/config.ts'
 import type { RunningServer } from '../running.ts'
 import { advertisedHosts, listenAll } from '../start/listen.ts'
 import { openFilesMax } from '../start/open-files.ts'
-import { checkProxyProtection } from '../tls/protection.ts'
+import { checkProxySecurity } from '../tls/security-checks.ts'
 import type { TlsRole } from '../tls/settings.ts'
 import { TlsSide } from '../tls/tls-side.ts'
 import { readClusterFile, writeClusterFile } from './cluster-file.ts'
@@ -25,11 +25,11 @@ import { ProxyServer } from './proxy-server.ts'
 /** The shutdown timeout for draining in-flight requests. */
 const DRAIN_MS_MAX = 1500
 /** How long a healthy member may take to respond, in addition to two election timeouts. */
-const RESPONSE_MS_BASE = 6000
+const RESPONSE_TIMEOUT_BASE_MS = 6000
 /** The minimum probe timeout. */
 const PROBE_MS_MIN = 1000
 /** The timeout for fetching the member list. */
-const LIST_MS_MAX = 5000
+const MEMBER_LIST_TIMEOUT_MS = 5000
 
 /**
  * Starts a proxy. If the data directory has no saved members, they come from discovery or `--initial-cluster`.
@@ -42,17 +42,18 @@ export async function startProxy(
   log: Logger,
   members?: readonly InitialClusterMember[],
 ): Promise<RunningServer> {
-  refusePlugNPlay()
-  checkProxyProtection(config)
+  assertNotYarnPnp()
+  checkProxySecurity(config)
   if (config.listenDns !== '') log.warn('--listen-dns is ignored: this is a proxy. "muster dns" answers beside it')
   const dataDir = resolve(config.dataDir)
-  const given = members && peerUrlsOf(members)
+  const knownPeerUrls = members && peerUrlsOf(members)
   const connectionOptions =
-    config.proxyConnection === '' ? undefined : optionsFromConnectionFile(config, log, LIST_MS_MAX)
+    config.proxyConnection === '' ? undefined : optionsFromConnectionFile(config, log, MEMBER_LIST_TIMEOUT_MS)
   const saved = connectionOptions === undefined ? await readClusterFile(dataDir) : undefined
-  const peerUrls = connectionOptions?.peerUrls ?? saved?.peerUrls ?? given ?? (await resolvePeers(config, { log }))
-  const client = await openTlsSide('client', config, log)
-  const peer = await openTlsSide('peer', config, log)
+  const peerUrls =
+    connectionOptions?.peerUrls ?? saved?.peerUrls ?? knownPeerUrls ?? (await resolvePeers(config, { log }))
+  const clientTls = await openTlsSide('client', config, log)
+  const peerTls = await openTlsSide('peer', config, log)
   const saveCluster = (urls: readonly string[], identity: ClusterIdentity | undefined): void => {
     writeClusterFile(dataDir, { peerUrls: urls, identity }).catch((error: unknown) => {
       log.warn({ err: error }, 'cannot remember where the members are: the next start asks those of the options')
@@ -67,21 +68,21 @@ export async function startProxy(
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
     peerUrls,
-    givenUrls: saved === undefined ? peerUrls : configuredPeerUrls(config),
+    configuredUrls: saved === undefined ? peerUrls : configuredPeerUrls(config),
     findPeers: config.discoverySrv === '' ? undefined : () => resolvePeers(config, { log }),
     identity: saved?.identity,
     failureWaitMs: config.proxyFailureWaitMs,
-    refreshMs: config.proxyRefreshIntervalMs,
-    dialMsMax: config.proxyDialTimeoutMs,
-    writeMsMax: config.proxyWriteTimeoutMs,
-    readMsMax: config.proxyReadTimeoutMs,
+    refreshIntervalMs: config.proxyRefreshIntervalMs,
+    dialTimeoutMs: config.proxyDialTimeoutMs,
+    writeTimeoutMs: config.proxyWriteTimeoutMs,
+    readTimeoutMs: config.proxyReadTimeoutMs,
     // By then a member responds to a write, at least with an error, even during an election.
-    responseMsMax: RESPONSE_MS_BASE + 2 * config.electionTimeoutMs,
+    responseTimeoutMs: RESPONSE_TIMEOUT_BASE_MS + 2 * config.electionTimeoutMs,
     // An operator who has raised the election timeout expects slow responses.
     probeMs: Math.max(PROBE_MS_MIN, config.electionTimeoutMs),
-    list: async (url) => {
-      const { members, clusterId, roster } = await fetchListing(url, peer, LIST_MS_MAX)
-      return { members, identity: { clusterId, founding: roster?.founding, disks: roster?.disks } }
+    fetchMemberList: async (url) => {
+      const { members, clusterId, bindings } = await fetchListing(url, peerTls, MEMBER_LIST_TIMEOUT_MS)
+      return { members, identity: { clusterId, founding: bindings?.founding, disks: bindings?.disks } }
     },
     saveCluster,
     log,
@@ -93,10 +94,10 @@ export async function startProxy(
     ...(config.cors.length === 0 ? {} : { cors: config.cors }),
     hostWhitelist: config.hostWhitelist,
     ownNames: advertisedHosts(config),
-    hasCertificateFor: (name) => client?.hasCertificateFor(name) === true,
-    makeSecureServer: client?.createServer,
+    hasCertificateFor: (name) => clientTls?.hasCertificateFor(name) === true,
+    makeSecureServer: clientTls?.createServer,
     // As in etcd: without client TLS settings, the proxy presents its peer certificate to the members.
-    tls: client ?? peer,
+    tls: clientTls ?? peerTls,
     ...connectionOptions,
   })
 
@@ -107,8 +108,8 @@ export async function startProxy(
   let stopping: Promise<void> | undefined
   const stop = async (): Promise<void> => {
     await proxy.close(DRAIN_MS_MAX)
-    client?.close()
-    peer?.close()
+    clientTls?.close()
+    peerTls?.close()
     resolveFinished(undefined)
   }
   return {
@@ -126,7 +127,7 @@ export async function startProxy(
   }
 }
 
-/** The peer URLs of `--initial-cluster`, except this process's own, which are all that the list has without that option. */
+/** The peer URLs of `--initial-cluster`, except this process's own. Without that option, the list has only this process's URLs. */
 function configuredPeerUrls({ initialCluster, initialAdvertisePeerUrls }: Config): readonly string[] {
   const own = initialAdvertisePeerUrls.map(({ href }) => href)
   return peerUrlsOf(initialCluster).filter((url) => !own.includes(url))

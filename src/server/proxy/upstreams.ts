@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { buildConnector, type Dispatcher, Pool } from 'undici'
-import type { ConnectionGuard } from '../../client/failover/own-cluster.ts'
+import type { ConnectionGuard } from '../../client/failover/cluster-guard.ts'
 import { CONNECT_MS_MAX } from '../../client/options.ts'
 import { withClusterCheck } from '../../client/transport/connector.ts'
 import { dnsCache } from '../../platform/dns-cache.ts'
@@ -18,11 +18,11 @@ export interface UpstreamTls {
 
 export interface UpstreamOptions {
   /** The connect timeout. 0 leaves it to the system. */
-  readonly dialMsMax: number
+  readonly dialTimeoutMs: number
   /** How long a member may go without reading any bytes of a request. 0 means no limit. */
-  readonly writeMsMax: number
+  readonly writeTimeoutMs: number
   /** How long a member may go without sending any bytes of a response. 0 means no limit. */
-  readonly readMsMax: number
+  readonly readTimeoutMs: number
   readonly tls?: UpstreamTls | undefined
   /** Verifies the cluster behind each new connection. Omitted if the user gave all URLs. */
   readonly guard?: ConnectionGuard
@@ -32,7 +32,7 @@ export interface UpstreamOptions {
 const HEADER_BYTES_MAX = 256 * 1024
 
 /** The keep-alive timeout. With undici's default of 4 s, each renewal by an agent would cost a handshake. */
-const IDLE_MS_MAX = 30_000
+const KEEP_ALIVE_MS = 30_000
 
 /**
  * undici takes the TLS server name from the `Host` header, which here is the client's name for the proxy, and reconnects whenever it
@@ -46,35 +46,35 @@ class MemberPool extends Pool {
 }
 
 interface SocketProgress {
-  readonly waiting: number
-  readonly written: number
+  readonly queuedBytes: number
+  readonly writtenBytes: number
 }
 
 export class Upstreams {
   readonly #options: UpstreamOptions
   readonly #pools = new Map<string, Pool>()
   /** The pools of removed members that still have requests in flight. */
-  readonly #retired = new Set<Pool>()
+  readonly #drainingPools = new Set<Pool>()
   /** The write progress of each open socket at the last check. */
   readonly #sockets = new Map<Socket, SocketProgress>()
   readonly #stallTimer: NodeJS.Timeout | undefined
 
   constructor(options: UpstreamOptions) {
     this.#options = options
-    if (options.writeMsMax > 0) this.#stallTimer = setInterval(() => this.#destroyStalled(), options.writeMsMax)
+    if (options.writeTimeoutMs > 0) this.#stallTimer = setInterval(() => this.#destroyStalled(), options.writeTimeoutMs)
   }
 
   /** Returns the connection pool for one client URL. */
   dispatcherFor(url: string): Dispatcher {
     let pool = this.#pools.get(url)
     if (pool === undefined) {
-      const { readMsMax } = this.#options
+      const { readTimeoutMs } = this.#options
       pool = new MemberPool(url, {
         allowH2: false,
         pipelining: 1,
-        keepAliveTimeout: IDLE_MS_MAX,
-        headersTimeout: readMsMax,
-        bodyTimeout: readMsMax,
+        keepAliveTimeout: KEEP_ALIVE_MS,
+        headersTimeout: readTimeoutMs,
+        bodyTimeout: readTimeoutMs,
         maxHeaderSize: HEADER_BYTES_MAX,
         connect: this.#connect,
       })
@@ -88,34 +88,34 @@ export class Upstreams {
     for (const [url, pool] of this.#pools) {
       if (urls.includes(url)) continue
       this.#pools.delete(url)
-      this.#retired.add(pool)
-      void pool.close().finally(() => this.#retired.delete(pool))
+      this.#drainingPools.add(pool)
+      void pool.close().finally(() => this.#drainingPools.delete(pool))
     }
   }
 
   /** Aborts all requests and closes all connections. */
   async close(): Promise<void> {
     clearInterval(this.#stallTimer)
-    const pools = [...this.#pools.values(), ...this.#retired]
+    const pools = [...this.#pools.values(), ...this.#drainingPools]
     this.#pools.clear()
     await Promise.all(pools.map((pool) => pool.destroy().catch(() => {})))
   }
 
   readonly #connect: buildConnector.connector = ({ servername: _, ...target }, done) => {
-    const { dialMsMax, tls, guard } = this.#options
+    const { dialTimeoutMs, tls, guard } = this.#options
     const origin = `${target.protocol}//${target.host}`
     const secure = target.protocol === 'https:' ? verifyingOptions(tls?.connectOptions()) : undefined
-    const connect = buildConnector({ ...secure, lookup: dnsCache.lookup, timeout: dialMsMax, allowH2: false })
+    const connect = buildConnector({ ...secure, lookup: dnsCache.lookup, timeout: dialTimeoutMs, allowH2: false })
     const connected: buildConnector.Callback = (...result) => {
       const [error, socket] = result
       if (error === null) {
-        this.#sockets.set(socket, { waiting: 0, written: 0 })
+        this.#sockets.set(socket, { queuedBytes: 0, writtenBytes: 0 })
         socket.once('close', () => this.#sockets.delete(socket))
       }
       done(...result)
     }
     dnsCache
-      .prepare(origin, dialMsMax || undefined)
+      .preResolve(origin, dialTimeoutMs || undefined)
       .then(() => connect(target, guard ? withClusterCheck(guard, origin, CONNECT_MS_MAX, connected) : connected))
       .catch((error: Error) => done(error, null))
   }
@@ -123,10 +123,10 @@ export class Upstreams {
   /** Destroys each socket that has bytes to write but has written none since the last check. */
   #destroyStalled(): void {
     for (const [socket, before] of this.#sockets) {
-      const now = { waiting: socket.writableLength, written: socket.bytesWritten }
+      const now = { queuedBytes: socket.writableLength, writtenBytes: socket.bytesWritten }
       this.#sockets.set(socket, now)
-      if (now.waiting > 0 && now.waiting === before.waiting && now.written === before.written) {
-        socket.destroy(new Error(`the member took no bytes for ${this.#options.writeMsMax} ms`))
+      if (now.queuedBytes > 0 && now.queuedBytes === before.queuedBytes && now.writtenBytes === before.writtenBytes) {
+        socket.destroy(new Error(`the member took no bytes for ${this.#options.writeTimeoutMs} ms`))
       }
     }
   }

@@ -7,11 +7,11 @@
 
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Administration, type AuthChangeResult, type AuthWriter } from '../../auth/administration.ts'
-import { decideRootHash, parseResetRequest, REQUEST_FILE } from '../../auth/lost-password.ts'
+import { AuthAdministration, type AuthChangeResult, type AuthWriter } from '../../auth/administration.ts'
+import { decideRootPasswordReset, parseResetRequest, RESET_REQUEST_FILE } from '../../auth/lost-password.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
-import { every } from '../../platform/every.ts'
+import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Clock } from '../../replica/ports.ts'
 
@@ -28,15 +28,15 @@ export interface RootPasswordResetParts {
 
 export class RootPasswordReset {
   readonly #parts: RootPasswordResetParts
-  readonly #records: AuthRecords
+  readonly #authRecords: AuthRecords
   #isBusy = false
   /** The reason why the current request is still pending has been logged. */
   #hasWarned = false
 
   constructor(parts: RootPasswordResetParts) {
     this.#parts = parts
-    this.#records = new AuthRecords(() => parts.member.store.auth)
-    every(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
+    this.#authRecords = new AuthRecords(() => parts.member.store.auth)
+    runEvery(POLL_INTERVAL_MS, parts.stopping, () => this.#poll())
     this.#poll()
   }
 
@@ -46,7 +46,7 @@ export class RootPasswordReset {
     this.#processRequest()
       .catch((error: unknown) => {
         this.#warnOnce(
-          `cannot take on ${REQUEST_FILE} in the data directory, which asks for a new password of root: ${error}`,
+          `cannot take on ${RESET_REQUEST_FILE} in the data directory, which asks for a new password of root: ${error}`,
         )
       })
       .finally(() => {
@@ -56,7 +56,7 @@ export class RootPasswordReset {
 
   async #processRequest(): Promise<void> {
     const { directory, clock, log } = this.#parts
-    const file = join(directory, REQUEST_FILE)
+    const file = join(directory, RESET_REQUEST_FILE)
     const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined
       throw error
@@ -67,7 +67,7 @@ export class RootPasswordReset {
     }
     const request = parseResetRequest(text, clock.wallMs())
     if (request === undefined)
-      log.warn({}, `${REQUEST_FILE} is too old or damaged, and is removed: ask for a new password again`)
+      log.warn({}, `${RESET_REQUEST_FILE} is too old or damaged, and is removed: ask for a new password again`)
     else {
       const result = await this.#change(request.hash)
       if (result === 'failed' || result === 'busy') {
@@ -85,8 +85,8 @@ export class RootPasswordReset {
   }
 
   #change(hash: string): Promise<AuthChangeResult> {
-    const decide = () => decideRootHash(this.#records, hash)
-    return new Promise((done) => new Administration(this.#records, this.#parts.member).change({ decide }, done))
+    const decide = () => decideRootPasswordReset(this.#authRecords, hash)
+    return new Promise((done) => new AuthAdministration(this.#authRecords, this.#parts.member).change({ decide }, done))
   }
 
   #warnOnce(message: string): void {

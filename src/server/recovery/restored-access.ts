@@ -1,5 +1,8 @@
-/** Determines who may log in after a restore: the auth changes that the member's folder requires, and the notices for the operator. */
-import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
+/**
+ * Determines who may log in after a restore. It plans the auth records to write, as the member's folder from `muster init` requires them,
+ * and the notices for the operator.
+ */
+import { isOpenToGuests, putsToSecureCluster } from '../../auth/enable.ts'
 import { AuthRecords, GUEST } from '../../auth/records.ts'
 import { tokenIdOf } from '../../auth/token-text.ts'
 import { hasExpired } from '../../auth/tokens.ts'
@@ -14,17 +17,20 @@ export interface RestoredAccess {
   readonly notices: readonly string[]
 }
 
-/** @param admin The administrator's token. Undefined if the member does not require logins. */
-export function planRestoredAccess({ store, head }: SnapshotContents, admin: RootToken | undefined): RestoredAccess {
+/** @param adminToken The administrator's token. Undefined if the member does not require logins. */
+export function planRestoredAccess(
+  { store, header }: SnapshotContents,
+  adminToken: RootToken | undefined,
+): RestoredAccess {
   const records = new AuthRecords(() => store.auth)
   const tokens = records
     .tokens()
     .filter((token) => !hasExpired(token, Date.now()))
     .sort((one, other) => one.createdMs - other.createdMs)
     .map(({ id, user, note }) => ({ id, user, note }))
-  if (admin === undefined) return { puts: [], tokens, notices: [] }
-  const puts = decideSecuring(records, admin, Date.parse(head.takenAt))
-  const id = tokenIdOf(admin.hash)
+  if (adminToken === undefined) return { puts: [], tokens, notices: [] }
+  const puts = putsToSecureCluster(records, adminToken, Date.parse(header.takenAt))
+  const id = tokenIdOf(adminToken.hash)
   const notices: string[] = []
   if (puts.some(({ key }) => key === `tokens/${id}`)) notices.push(`root was given the administrator's token ${id}`)
   else if (records.token(id) === undefined) {

@@ -16,7 +16,11 @@ import { replaceFile } from '../../platform/replace-file.ts'
 import type { LogMetadataChanges, MemberIdentity, StoredMemberState, StoredRaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { forcedClusterMetadata, isForced, toSingleMemberCluster } from '../../replica/start/force-new-cluster.ts'
+import {
+  forcedClusterMetadata,
+  isNewClusterForced,
+  toSingleMemberCluster,
+} from '../../replica/start/force-new-cluster.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { randomId } from '../start/admission-network.ts'
@@ -25,7 +29,7 @@ import { quarantine } from './quarantine.ts'
 /** The new database is written to the first directory, which is renamed to the second when it is complete. */
 const UNFINISHED_DIR = 'salvaged.new'
 const COMPLETE_DIR = 'salvaged'
-const DOUBTFUL_KEYS_FILE = 'keys-in-doubt.json'
+const UNCERTAIN_KEYS_FILE = 'keys-in-doubt.json'
 const LOGGED_KEYS_MAX = 20
 
 /**
@@ -35,20 +39,22 @@ const LOGGED_KEYS_MAX = 20
  */
 export async function salvage(
   directory: string,
-  note: IdentityRecord | undefined,
+  identityRecord: IdentityRecord | undefined,
   config: Config,
   log: Log,
 ): Promise<boolean> {
   // Most members never need this code.
-  const remains = existsSync(join(directory, STORE_FOLDER))
+  const salvageable = existsSync(join(directory, STORE_FOLDER))
     ? await (await import('../../disk/salvage/salvageable-data.ts')).readSalvageableData(directory)
     : await (await import('../../disk/formats/old-salvage.ts')).readOldSalvageableData(join(directory, 'db'))
   const { mergeSalvageableData } = await import('../../disk/salvage/merge.ts')
-  const { store, keys, writes, doubtful } = mergeSalvageableData(remains, systemClock.wallMs())
-  const identity = remains.metadata.identity ?? identityOf(note, config)
-  const term = remains.metadata.hardState?.term ?? 0
-  const isAlone = [...store.members.list(), ...(note?.members ?? [])].every(({ id }) => id === identity.memberId)
-  const isForcing = isForced(config, identity.clusterId, remains.metadata)
+  const { store, keys, writes, doubtful } = mergeSalvageableData(salvageable, systemClock.wallMs())
+  const identity = salvageable.metadata.identity ?? identityOf(identityRecord, config)
+  const term = salvageable.metadata.hardState?.term ?? 0
+  const isAlone = [...store.members.list(), ...(identityRecord?.members ?? [])].every(
+    ({ id }) => id === identity.memberId,
+  )
+  const isForcing = isNewClusterForced(config, identity.clusterId, salvageable.metadata)
   if (!isAlone && !isForcing) {
     const advice = `If the majority is lost, start with --force-new-cluster-from=${identity.clusterId}`
     if (config.forceNewCluster)
@@ -59,20 +65,20 @@ export async function salvage(
   const known = store.members.get(identity.memberId)?.peerURLs ?? []
   const peerUrls = isForcing || known.length === 0 ? advertised : known
   const raft = emptyRaftState(identity, Math.max(term, store.appliedTerm))
-  store.tree.advanceTo(Math.max(store.storeIndex, note?.storeIndex ?? 0))
+  store.tree.advanceIndexTo(Math.max(store.storeIndex, identityRecord?.storeIndex ?? 0))
   const newRaftState = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
   // Any change may be among the lost ones, so every watcher has to read again.
-  store.history.clear(store.storeIndex)
-  await reportDoubtfulKeys(directory, doubtful, log)
+  store.history.clearUpTo(store.storeIndex)
+  await reportUncertainKeys(directory, doubtful, log)
   await writeDatabase(
     directory,
     { raft: newRaftState, store },
     forcedClusterMetadata(config, identity.memberId, randomId),
   )
-  const aside = await finishSalvage(directory)
+  const quarantinePath = await finishSalvage(directory)
   const { clusterId } = newRaftState.identity
   log.warn(
-    { clusterId, keys, writes, inDoubt: doubtful.length, unreadable: remains.lost, aside },
+    { clusterId, keys, writes, inDoubt: doubtful.length, unreadable: salvageable.corruptCount, aside: quarantinePath },
     'made a new cluster of what could be read: that many keys, and later writes from the log. Of what is unreadable nobody can tell how many ' +
       'keys it held. Past events are gone. Look at users and roles, if there were any. The damaged files are kept until you delete them',
   )
@@ -83,14 +89,14 @@ export async function salvage(
 export async function finishSalvage(directory: string): Promise<string | undefined> {
   const database = join(directory, COMPLETE_DIR, 'db')
   if (!existsSync(database)) return undefined
-  const aside = await quarantine(directory, systemClock.wallMs(), true)
+  const quarantinePath = await quarantine(directory, systemClock.wallMs(), true)
   await rename(database, join(directory, 'db'))
   await rm(join(directory, COMPLETE_DIR), { recursive: true })
-  return aside
+  return quarantinePath
 }
 
-async function reportDoubtfulKeys(directory: string, keys: readonly string[], log: Log): Promise<void> {
-  const file = join(directory, DOUBTFUL_KEYS_FILE)
+async function reportUncertainKeys(directory: string, keys: readonly string[], log: Log): Promise<void> {
+  const file = join(directory, UNCERTAIN_KEYS_FILE)
   if (keys.length === 0) return rm(file, { force: true })
   await replaceFile(file, `${JSON.stringify(keys, undefined, 1)}\n`, { isInternal: true })
   log.warn(
@@ -99,13 +105,13 @@ async function reportDoubtfulKeys(directory: string, keys: readonly string[], lo
   )
 }
 
-async function writeDatabase(directory: string, state: StoredMemberState, facts: LogMetadataChanges): Promise<void> {
+async function writeDatabase(directory: string, state: StoredMemberState, metadata: LogMetadataChanges): Promise<void> {
   const unfinished = join(directory, UNFINISHED_DIR)
   await rm(unfinished, { recursive: true, force: true })
   const disk = await Database.open(unfinished)
   try {
     await disk.load()
-    await saveState(disk, state, facts)
+    await saveState(disk, state, metadata)
   } finally {
     await disk.close()
   }
@@ -114,8 +120,8 @@ async function writeDatabase(directory: string, state: StoredMemberState, facts:
 }
 
 /** Recovers this member's identity if its log no longer has it. */
-function identityOf(note: IdentityRecord | undefined, config: Config): MemberIdentity {
-  if (note !== undefined) return { clusterId: note.clusterId, memberId: note.memberId }
+function identityOf(identityRecord: IdentityRecord | undefined, config: Config): MemberIdentity {
+  if (identityRecord !== undefined) return { clusterId: identityRecord.clusterId, memberId: identityRecord.memberId }
   const urls = config.initialAdvertisePeerUrls.map(({ href }) => href)
   const memberId = initialMemberId(urls, config.initialClusterToken)
   return { clusterId: memberId, memberId }

@@ -1,8 +1,8 @@
 /**
- * The real network for a member that bootstraps or joins a cluster.
+ * The real network for admission, the phase in which a member bootstraps or joins a cluster.
  *
- * It implements the interface of `replica/admission/join-loop.ts`, with timeouts, and listens on the peer port while an initial member waits for
- * the others. `replica/admission/` makes all decisions.
+ * It implements the interface of `replica/admission/join-loop.ts`, with timeouts, and listens on the peer port while an initial member
+ * waits for the others. `replica/admission/` makes all decisions.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -61,8 +61,8 @@ export class AdmissionNetwork implements JoinLoopPorts {
   readonly log: Log
   readonly randomId = randomId
   readonly #parts: AdmissionParts
-  #port: BootstrapListener | undefined
-  #applicant: BootstrapStatus | undefined
+  #listener: BootstrapListener | undefined
+  #status: BootstrapStatus | undefined
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts
@@ -89,35 +89,35 @@ export class AdmissionNetwork implements JoinLoopPorts {
     return replies
   }
 
-  request({ url, joinRequest }: AddressedJoinRequest): Promise<JoinResponse> {
+  sendJoinRequest({ url, joinRequest }: AddressedJoinRequest): Promise<JoinResponse> {
     const signal = this.#withAbortSignal(AbortSignal.timeout(JOIN_TIMEOUT_MS))
     return sendJoinRequest(url, joinRequest, this.#parts.tls, signal).catch((error: Error) => ({
-      kind: 'notNow',
+      kind: 'retryLater',
       reason: error.message,
     }))
   }
 
-  async publishStatus(applicant: BootstrapStatus | undefined): Promise<void> {
-    if (applicant === undefined) return this.close()
-    this.#applicant = applicant
-    if (this.#port !== undefined) return
-    const port = new BootstrapListener(
-      (_, response) => sendBootstrapStatus(response, this.#applicant ?? applicant),
+  async publishStatus(status: BootstrapStatus | undefined): Promise<void> {
+    if (status === undefined) return this.close()
+    this.#status = status
+    if (this.#listener !== undefined) return
+    const listener = new BootstrapListener(
+      (_, response) => sendBootstrapStatus(response, this.#status ?? status),
       this.#parts.tls,
     )
-    this.#port = port
-    const listen = (urls: readonly URL[]): Promise<void> => port.listen(...urls)
+    this.#listener = listener
+    const listen = (urls: readonly URL[]): Promise<void> => listener.listen(...urls)
     await listenAll(this.#parts.config.listenPeerUrls, listen, this.log)
   }
 
-  async pause(ms: number): Promise<void> {
+  async sleep(ms: number): Promise<void> {
     const { signal } = this.#parts
     await wait(ms, undefined, signal && { signal }).catch(() => signal?.throwIfAborted())
   }
 
   async close(): Promise<void> {
-    await this.#port?.close()
-    this.#port = undefined
+    await this.#listener?.close()
+    this.#listener = undefined
   }
 
   #withAbortSignal(signal: AbortSignal): AbortSignal {

@@ -36,7 +36,7 @@ export function onceCaughtUp(
   log: Log,
   done: () => unknown,
   onNoQuorum: () => void = () => {},
-  prepare: (prepared: (isDone: boolean) => void) => void = (prepared) => prepared(true),
+  prepare: (onPrepared: (isDone: boolean) => void) => void = (onPrepared) => onPrepared(true),
 ): { cancel(): Promise<void> } {
   let isFinished = false
   let doneResult: unknown

@@ -18,15 +18,15 @@ const STRAY_CHARACTERS = /^[\s\p{Cc}"']+|[\s\p{Cc}"']+$/gu
  *
  * @throws StoreError MUSTER_DATA_DIR_UNUSABLE if the data are in a sibling directory whose name differs only by stray characters.
  */
-export async function checkSimilarFolders(directory: string): Promise<void> {
-  const folder = dirname(directory)
+export async function checkLookalikeDirectories(directory: string): Promise<void> {
+  const parent = dirname(directory)
   const name = basename(directory)
-  const wanted = name.replace(STRAY_CHARACTERS, '')
+  const cleanName = name.replace(STRAY_CHARACTERS, '')
   // An unreadable parent directory is not this check's concern.
-  const names = await readdir(folder).catch(() => [])
+  const names = await readdir(parent).catch(() => [])
   const lookalike = names.find((other) => {
-    if (other === name || other.replace(STRAY_CHARACTERS, '') !== wanted) return false
-    return existsSync(join(folder, other, 'db')) || existsSync(join(folder, other, 'member'))
+    if (other === name || other.replace(STRAY_CHARACTERS, '') !== cleanName) return false
+    return existsSync(join(parent, other, 'db')) || existsSync(join(parent, other, 'member'))
   })
   if (lookalike === undefined) return
   throw new StoreError(

@@ -1,61 +1,61 @@
 /**
- * Checks that a member's data and its folder from `muster init` belong together.
+ * Checks that a member's data and its folder (the options and certificates that `muster init` wrote) belong together.
  *
  * Data take precedence over options. Without this check, a member with the wrong data would serve them under the folder's name and
  * certificates.
  */
 import type { MemberJson } from '../../api.ts'
 import type { IdentityRecord } from '../../disk/identity-file.ts'
-import { isUnused } from '../../disk/unused-data.ts'
+import { isUnusedState } from '../../disk/unused-data.ts'
 import { sameUrls } from '../../replica/admission/types.ts'
 import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
 import { clusterId } from '../../replica/start/bootstrap.ts'
-import { isForced } from '../../replica/start/force-new-cluster.ts'
+import { isNewClusterForced } from '../../replica/start/force-new-cluster.ts'
 import type { Config } from '../config/config.ts'
 import { isBootstrapped } from '../config/member-folder.ts'
 import { MemberError } from '../errors.ts'
 import { startFlags } from './admission-network.ts'
 
 /**
- * - `fits`: the data belong to the folder.
- * - `unused`: the data belong to another cluster, but are empty.
- * - `split`: the data belong to another cluster, and an earlier release has served them from this folder, so clients depend on them.
+ * - `matches`: the data belong to the folder.
+ * - `foreignEmpty`: the data belong to another cluster, but are empty.
+ * - `foreignInUse`: the data belong to another cluster, and an earlier release has served them from this folder, so clients depend on them.
  */
-export type FolderMatch = 'fits' | 'unused' | 'split'
+export type FolderMatch = 'matches' | 'foreignEmpty' | 'foreignInUse'
 
 /** @throws MemberError MUSTER_FOLDER_MISMATCH */
 export async function checkFolderMatch(
   config: Config,
   state: StoredMemberState,
   metadata: LogMetadata,
-  note: IdentityRecord | undefined,
+  identityRecord: IdentityRecord | undefined,
 ): Promise<FolderMatch> {
   const { identity } = state.raft
-  if (config.folder === undefined || isForced(config, identity.clusterId, metadata)) return 'fits'
+  if (config.folder === undefined || isNewClusterForced(config, identity.clusterId, metadata)) return 'matches'
   const isFirstStart = config.initialClusterState === 'new' && !(await isBootstrapped(config))
   const saved = state.store.members.list()
   // Either list may lack the last change: the saved state lags behind the log, and the identity file is written only once a second.
-  const lists = note?.memberId === identity.memberId ? [saved, note.members] : [saved]
+  const memberLists = identityRecord?.memberId === identity.memberId ? [saved, identityRecord.members] : [saved]
   const selfIn = (members: readonly MemberJson[]) => members.find(({ id }) => id === identity.memberId)
   const matchesFolder = (members: readonly MemberJson[]): boolean => {
     const self = selfIn(members)
     // The member was removed. That is reported later.
     if (self === undefined) return true
     const isAtAddress = sameUrls(self.peerURLs, startFlags(config).peerUrls)
-    const isKnown = isAtAddress || self.name === config.name
-    if (members.length > 1 || metadata.roster?.isForced === true) return isKnown
+    const isSameMember = isAtAddress || self.name === config.name
+    if (members.length > 1 || metadata.roster?.isForced === true) return isSameMember
     // The only member of a new cluster may keep its existing keys.
-    if (config.initialCluster.length === 1) return isKnown || (isFirstStart && !isUnused(state))
+    if (config.initialCluster.length === 1) return isSameMember || (isFirstStart && !isUnusedState(state))
     const hasShrunk = identity.clusterId !== clusterId([identity.memberId])
     return hasShrunk
-      ? isKnown
+      ? isSameMember
       : isAtAddress && config.initialClusterState === 'existing' && metadata.isRestored !== true
   }
-  if (lists.some(matchesFolder)) return 'fits'
-  if (isUnused(state)) return 'unused'
+  if (memberLists.some(matchesFolder)) return 'matches'
+  if (isUnusedState(state)) return 'foreignEmpty'
   const clientUrls = config.advertiseClientUrls.map(({ href }) => href)
-  if (lists.some((members) => sameUrls(selfIn(members)?.clientURLs ?? [], clientUrls))) return 'split'
-  const members = lists.at(-1) ?? saved
+  if (memberLists.some((members) => sameUrls(selfIn(members)?.clientURLs ?? [], clientUrls))) return 'foreignInUse'
+  const members = memberLists.at(-1) ?? saved
   const self = selfIn(members)
   throw new MemberError(
     'MUSTER_FOLDER_MISMATCH',

@@ -12,13 +12,13 @@ import { join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
 import { hasEtcdData } from '../../disk/etcd/etcd-folder.ts'
 import { type IdentityRecord, readIdentityFile } from '../../disk/identity-file.ts'
-import { setUnusedAside } from '../../disk/unused-data.ts'
+import { moveUnusedDataAside } from '../../disk/unused-data.ts'
 import { nearestExistingPath, readDiskSpace } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import type { Log } from '../../platform/logger.ts'
 import { joiningMemberOf, type UnboundDirectory } from '../../replica/admission/enroll.ts'
 import { runJoinLoop } from '../../replica/admission/join-loop.ts'
-import { isForced } from '../../replica/start/force-new-cluster.ts'
+import { isNewClusterForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { seedNameHashes } from '../../store/tree/children.ts'
@@ -28,7 +28,7 @@ import { MemberError } from '../errors.ts'
 import { quarantine } from '../recovery/quarantine.ts'
 import { finishSalvage, salvage } from '../recovery/salvage.ts'
 import { AdmissionNetwork, type AdmissionParts, startFlags } from './admission-network.ts'
-import { checkSimilarFolders, withDataDirHint } from './empty-data-dir.ts'
+import { checkLookalikeDirectories, withDataDirHint } from './empty-data-dir.ts'
 import { checkFolderMatch, type FolderMatch } from './folder-check.ts'
 import { fileSizesOf, storeSettings } from './settings.ts'
 import { resolveStartState, type StartState } from './start-state.ts'
@@ -44,7 +44,7 @@ export interface MemberData {
   readonly folderMatch: FolderMatch
 }
 
-interface StartupObserver extends Pick<StartupProgress, 'onRowsRead' | 'waitForAdmission'> {
+interface StartupObserver extends Pick<StartupProgress, 'onRowsRead' | 'onWaitingToJoin'> {
   /** Aborts a wait for the other members. */
   readonly signal?: AbortSignal | undefined
 }
@@ -53,90 +53,93 @@ interface StartupObserver extends Pick<StartupProgress, 'onRowsRead' | 'waitForA
  * Opens the data directory of `config`, and creates it if necessary.
  *
  * @param openTls returns the peer TLS. The data directory must exist before it is called.
- * @param loading receives the progress.
+ * @param observer receives the progress.
  * @throws StoreError, MemberError, BootstrapError or DiscoveryError, each with one sentence for the user.
  */
 export async function openData(
   config: Config,
   log: Log,
   openTls: () => Promise<PeerTls | undefined>,
-  loading?: StartupObserver,
+  observer?: StartupObserver,
 ): Promise<MemberData> {
   const directory = resolve(config.dataDir)
   seedNameHashes(randomInt(2 ** 30))
   await finishSalvage(directory)
   const identityFile = await readIdentityFile(directory)
   const isEtcdDirectory = hasEtcdData(directory)
-  if (isEtcdDirectory) await (await import('../../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
+  if (isEtcdDirectory) await (await import('../../disk/etcd/takeover-file.ts')).checkEtcdNotResumed(directory)
   const isNew = identityFile === undefined && !isEtcdDirectory && !existsSync(join(directory, 'db'))
-  if (isNew) await checkSimilarFolders(directory)
+  if (isNew) await checkLookalikeDirectories(directory)
   // Without `db/` the data directory would be rejected as foreign.
   if (identityFile !== undefined || isEtcdDirectory)
     await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
   const pastIdentity = identityFile === 'unreadable' ? undefined : identityFile
-  const lost: UnboundDirectory = { holds: 'lost', past: pastIdentity }
-  const parts = async (): Promise<AdmissionParts> => ({
+  const lostDirectory: UnboundDirectory = { contents: 'lost', formerMember: pastIdentity }
+  const admissionParts = async (): Promise<AdmissionParts> => ({
     config,
     log,
     tls: await openTls(),
-    signal: loading?.signal,
-    onWait: loading?.waitForAdmission,
+    signal: observer?.signal,
+    onWait: observer?.onWaitingToJoin,
   })
   const open = (ifEmpty?: UnboundDirectory): Promise<MemberData> =>
-    openAndLoad(config, directory, log, { past: pastIdentity, ifEmpty, parts }, loading)
+    openAndLoad(config, directory, log, { pastIdentity, ifEmpty, admissionParts }, observer)
   try {
-    return await open(identityFile === undefined ? undefined : lost)
+    return await open(identityFile === undefined ? undefined : lostDirectory)
   } catch (error) {
     const loss = asDataLoss(error)
     if (loss === undefined) throw withDataDirHint(error, directory, config.folder)
-    const hasOtherMembers = joiningMemberOf(startFlags(config), lost).otherUrls.length > 0
+    const hasOtherMembers = joiningMemberOf(startFlags(config), lostDirectory).otherUrls.length > 0
     const reason = describeDataLoss(loss, directory)
-    if (config.damagedData === 'use' && (!hasOtherMembers || isForced(config, pastIdentity?.clusterId, {}))) {
+    if (config.damagedData === 'use' && (!hasOtherMembers || isNewClusterForced(config, pastIdentity?.clusterId, {}))) {
       log.warn({ reason }, 'the data are damaged or lost: continuing with what can be read')
       if (!(await salvage(directory, pastIdentity, config, log))) throw dataLossError(loss, directory, true)
       return open()
     }
     if (config.damagedData !== 'rejoin' || !hasOtherMembers) throw dataLossError(loss, directory, hasOtherMembers)
     log.warn({ reason }, 'the data are damaged: this member asks to rejoin the cluster')
-    await waitUntilReplaceable(pastIdentity, await parts())
-    const aside = await quarantine(directory, systemClock.wallMs())
-    log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
-    return open(lost)
+    await waitUntilReplaceable(pastIdentity, await admissionParts())
+    const quarantinePath = await quarantine(directory, systemClock.wallMs())
+    log.warn(
+      { aside: quarantinePath },
+      'the damaged files were set aside. They may be deleted once this member serves again',
+    )
+    return open(lostDirectory)
   }
 }
 
 /** Damaged data stay in place until a majority of their own cluster has responded, since they may be the best remaining copy. */
 async function waitUntilReplaceable(pastIdentity: IdentityRecord | undefined, parts: AdmissionParts): Promise<void> {
-  const damaged: UnboundDirectory = { holds: 'damaged', past: pastIdentity }
-  const search = new AdmissionNetwork(parts)
-  const seeker = joiningMemberOf(startFlags(parts.config), damaged)
-  const found = await runJoinLoop(seeker, { disk: search.randomId() }, async () => {}, search)
-  if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
+  const damagedDirectory: UnboundDirectory = { contents: 'damaged', formerMember: pastIdentity }
+  const network = new AdmissionNetwork(parts)
+  const joiningMember = joiningMemberOf(startFlags(parts.config), damagedDirectory)
+  const result = await runJoinLoop(joiningMember, { disk: network.randomId() }, async () => {}, network)
+  if (result.kind === 'rejected') throw new MemberError(result.code, result.message)
 }
 
 interface OpenAttempt {
-  readonly past?: IdentityRecord | undefined
+  readonly pastIdentity?: IdentityRecord | undefined
   readonly ifEmpty?: UnboundDirectory | undefined
-  parts(): Promise<AdmissionParts>
+  admissionParts(): Promise<AdmissionParts>
 }
 
 async function openAndLoad(
   config: Config,
   directory: string,
   log: Log,
-  { past: pastIdentity, ifEmpty, parts }: OpenAttempt,
-  loading: StartupObserver | undefined,
+  { pastIdentity, ifEmpty, admissionParts }: OpenAttempt,
+  observer: StartupObserver | undefined,
 ): Promise<MemberData> {
-  const progress = (rows: number, fraction: number): void => loading?.onRowsRead(rows, fraction)
-  const diskBytes = (await readDiskSpace(nearestExistingPath(directory)))?.allBytes ?? Number.POSITIVE_INFINITY
+  const progress = (rows: number, fraction: number): void => observer?.onRowsRead(rows, fraction)
+  const diskBytes = (await readDiskSpace(nearestExistingPath(directory)))?.totalBytes ?? Number.POSITIVE_INFINITY
   const disk = await Database.open(directory, { log, progress, ...fileSizesOf(config, diskBytes) })
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)
     const saved = await disk.load(storeOptions, progress)
     const folderMatch =
-      saved === undefined ? 'fits' : await checkFolderMatch(config, saved, disk.metadata, pastIdentity)
-    if (folderMatch !== 'unused') {
-      const state = await resolveStartState(disk, saved, storeOptions, await parts(), ifEmpty)
+      saved === undefined ? 'matches' : await checkFolderMatch(config, saved, disk.metadata, pastIdentity)
+    if (folderMatch !== 'foreignEmpty') {
+      const state = await resolveStartState(disk, saved, storeOptions, await admissionParts(), ifEmpty)
       return { disk, diskBytes, storeOptions, state, folderMatch }
     }
   } catch (error) {
@@ -145,11 +148,11 @@ async function openAndLoad(
   }
   await disk.close()
   log.info(
-    { aside: await setUnusedAside(directory) },
+    { aside: await moveUnusedDataAside(directory) },
     'the data directory held a lone member without keys, which gives way',
   )
   await mkdir(join(directory, 'db'), { mode: 0o700 })
-  return openAndLoad(config, directory, log, { parts }, loading)
+  return openAndLoad(config, directory, log, { admissionParts }, observer)
 }
 
 /** Returns the error if it means that data are damaged or lost. */

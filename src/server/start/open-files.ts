@@ -38,7 +38,7 @@ export interface FileDemand {
   readonly metricsConnections: number
   /** For each peer URL. */
   readonly peerConnections: number
-  readonly peerUrls: number
+  readonly peerUrlCount: number
   /** For the DNS server. */
   readonly dnsFiles: number
 }
@@ -60,7 +60,7 @@ export function fileBudgetOf(config: Config): FileBudget {
     clientConnections: config.maxConnections,
     metricsConnections: config.listenMetricsUrls.length > 0 ? HTTP_LIMITS.metricsConnectionsMax : 0,
     peerConnections: PEER_LIMITS.connectionsMax,
-    peerUrls: config.listenPeerUrls.length,
+    peerUrlCount: config.listenPeerUrls.length,
     dnsFiles: dns === undefined ? 0 : dnsFilesMax(dns),
   })
 }
@@ -85,17 +85,17 @@ export function warnIfFewConnections(
  * @throws MemberError MUSTER_FEW_OPEN_FILES if too few remain for clients.
  */
 export function allocateOpenFiles(demand: FileDemand): FileBudget {
-  const { filesMax, clientConnections, metricsConnections, peerConnections, peerUrls } = demand
+  const { filesMax, clientConnections, metricsConnections, peerConnections, peerUrlCount } = demand
   const reservedFiles = RESERVED_FILES + demand.dnsFiles
-  if (reservedFiles + clientConnections + metricsConnections + peerConnections * peerUrls <= filesMax) return demand
-  const left = filesMax - reservedFiles
-  const peerPart = Math.floor((left * PEER_FRACTION) / Math.max(peerUrls, 1))
+  if (reservedFiles + clientConnections + metricsConnections + peerConnections * peerUrlCount <= filesMax) return demand
+  const availableFiles = filesMax - reservedFiles
+  const peerPart = Math.floor((availableFiles * PEER_FRACTION) / Math.max(peerUrlCount, 1))
   const peers = Math.min(peerConnections, Math.max(peerPart, PEER_CONNECTIONS_MIN))
   const metrics = Math.min(metricsConnections, CLIENT_CONNECTIONS_MIN)
-  const clients = Math.min(clientConnections, left - peers * peerUrls - metrics)
+  const clients = Math.min(clientConnections, availableFiles - peers * peerUrlCount - metrics)
   const clientsMin = Math.min(clientConnections, CLIENT_CONNECTIONS_MIN)
   if (clients < clientsMin) {
-    const needed = reservedFiles + PEER_CONNECTIONS_MIN * peerUrls + metrics + clientsMin
+    const needed = reservedFiles + PEER_CONNECTIONS_MIN * peerUrlCount + metrics + clientsMin
     throw new MemberError(
       'MUSTER_FEW_OPEN_FILES',
       `cannot start: this process may have ${filesMax} files open, and a member needs ${needed} at the least; raise "ulimit -n" (LimitNOFILE)`,
@@ -111,13 +111,13 @@ export function allocateOpenFiles(demand: FileDemand): FileBudget {
  * embedding program may have.
  */
 export function openFilesMax(): number {
-  let soft: number
+  let softLimit: number
   try {
-    soft = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1])
+    softLimit = Number(/^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1])
   } catch {
-    soft = limitFromProcessReport()
+    softLimit = limitFromProcessReport()
   }
-  return Number.isNaN(soft) ? Number.POSITIVE_INFINITY : soft
+  return Number.isNaN(softLimit) ? Number.POSITIVE_INFINITY : softLimit
 }
 
 function limitFromProcessReport(): number {

@@ -6,7 +6,7 @@
  * is open to guests.
  */
 
-import { decideSecuring, isOpenToGuests } from '../../auth/enable.ts'
+import { isOpenToGuests, putsToSecureCluster } from '../../auth/enable.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -22,18 +22,18 @@ export function prepareCluster(
 ): void {
   const { initialRootTokenHash: hash, enforceLogin } = config
   const records = new AuthRecords(() => replica.store.auth)
-  const isSecured = (): boolean => hash === '' || (enforceLogin ? !isOpenToGuests(records) : records.index > 0)
+  const isAuthSetUp = (): boolean => hash === '' || (enforceLogin ? !isOpenToGuests(records) : records.index > 0)
   if (replica.store.level < LEVEL_BASE) {
     replica.write({ kind: 'raiseLevel', to: LEVEL_BASE }, ({ ok }) =>
       ok ? prepareCluster(replica, config, log, done) : done(false),
     )
-  } else if (isSecured()) {
+  } else if (isAuthSetUp()) {
     done(true)
   } else {
-    const puts = decideSecuring(records, { hash, sinceMs: 0 }, Date.now())
+    const puts = putsToSecureCluster(records, { hash, sinceMs: 0 }, Date.now())
     replica.write({ kind: 'access', prevAuthIndex: records.index, puts }, ({ ok }) => {
       if (ok) log.info({}, 'authentication is enabled: root has a token, and guests have no rights')
-      done(isSecured())
+      done(isAuthSetUp())
     })
   }
 }

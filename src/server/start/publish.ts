@@ -13,7 +13,7 @@ export interface PublishedAttributes {
 const RETRY_MS = 200
 
 /** Starts publishing in the background. `cancel` stops further attempts. `done` is called once the member list has the attributes. */
-export function publishUntilKnown(
+export function publishAttributes(
   replica: Replica,
   attributes: PublishedAttributes,
   done: () => void = () => {},
@@ -22,10 +22,10 @@ export function publishUntilKnown(
   let cancelled = false
   const { name, clientUrls } = attributes
   const attempt = (): void => {
-    const known = replica.store.members.get(replica.id)
-    const same = known !== undefined && known.name === name && known.clientURLs.join() === clientUrls.join()
+    const listed = replica.store.members.get(replica.id)
+    const isUpToDate = listed !== undefined && listed.name === name && listed.clientURLs.join() === clientUrls.join()
     if (cancelled) return
-    if (same) {
+    if (isUpToDate) {
       done()
       return
     }

@@ -15,17 +15,17 @@ import { isVoter, onceCaughtUp, onceVoting } from './catch-up.ts'
 import { listenForClients } from './listen.ts'
 import { warnIfFewConnections } from './open-files.ts'
 import { prepareCluster } from './prepare-cluster.ts'
-import { publishUntilKnown } from './publish.ts'
+import { publishAttributes } from './publish.ts'
 import type { StartupProgress } from './startup-progress.ts'
 import { unpackInSlices } from './unpacking.ts'
 
 interface ClientStartupParts {
   readonly replica: Replica
   readonly transport: PeerTransport
-  readonly port: MemberPort
+  readonly memberPort: MemberPort
   readonly http: HttpServer
   readonly dns: MemberDns
-  readonly loading: StartupProgress
+  readonly startupProgress: StartupProgress
   readonly reconciler: OptionReconciler
 }
 
@@ -44,23 +44,30 @@ export class ClientStartup {
   /** @returns the promise for `RunningMember.ready`. */
   async start(removal: Pick<Removal, 'onRemoved'>): Promise<void> {
     const { id, log, config } = this.#context
-    const { replica, transport, port, http, loading } = this.#parts
+    const { replica, transport, memberPort, http, startupProgress } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
-        void loading.close()
+        void startupProgress.close()
         removal.onRemoved()
         return
       }
-      const caughtUp = (): Promise<void> => {
+      const onCaughtUp = (): Promise<void> => {
         const serving = this.#serve()
         done(serving)
         return serving
       }
-      const prepare = (prepared: (isPrepared: boolean) => void): void => prepareCluster(replica, config, log, prepared)
-      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.onNoQuorum(port, http, transport), prepare)
+      const prepare = (onPrepared: (isPrepared: boolean) => void): void =>
+        prepareCluster(replica, config, log, onPrepared)
+      this.#catchingUp = onceCaughtUp(
+        replica,
+        log,
+        onCaughtUp,
+        () => startupProgress.onNoQuorum(memberPort, http, transport),
+        prepare,
+      )
     })
     await this.#published.promise
-    await new Promise<void>((voting) => onceVoting(replica, voting))
+    await new Promise<void>((resolve) => onceVoting(replica, resolve))
   }
 
   /** No client port is opened once this has resolved. */
@@ -71,17 +78,17 @@ export class ClientStartup {
   async stop(): Promise<void> {
     await this.cancelCatchUp()
     this.#publishing?.cancel()
-    await this.#parts.loading.close()
+    await this.#parts.startupProgress.close()
   }
 
   async #serve(): Promise<void> {
     const { config, log, fileBudget } = this.#context
-    const { replica, http, dns, loading, reconciler } = this.#parts
+    const { replica, http, dns, startupProgress, reconciler } = this.#parts
     // Publish only now: the linearizable read has shown that the stream to the leader is open, so the write cannot be lost on it. A voter
     // publishes as early as possible. A joining member opens its ports first, because publishing leads to its promotion.
     if (isVoter(replica)) this.#publish()
     await reconciler.start()
-    await listenForClients(config, http, await loading.handOverListeners(http), log)
+    await listenForClients(config, http, await startupProgress.transferListeners(http), log)
     await dns.open()
     warnIfFewConnections(fileBudget, config, log)
     unpackInSlices(replica.store)
@@ -91,6 +98,6 @@ export class ClientStartup {
   #publish(): void {
     const { name, advertiseClientUrls } = this.#context.config
     const clientUrls = advertiseClientUrls.map((url) => url.href)
-    this.#publishing ??= publishUntilKnown(this.#parts.replica, { name, clientUrls }, this.#published.resolve)
+    this.#publishing ??= publishAttributes(this.#parts.replica, { name, clientUrls }, this.#published.resolve)
   }
 }

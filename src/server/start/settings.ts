@@ -5,11 +5,11 @@
 
 import { type DatabaseOptions, SEGMENT_BYTES } from '../../disk/database.ts'
 import { WRITE_BUFFER_BYTES } from '../../disk/system-files.ts'
-import { withReserve } from '../../http/clients/shared-limit.ts'
+import { withHeadroom } from '../../http/clients/shared-limit.ts'
 import { RAFT_DEFAULTS } from '../../raft/config.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
-import type { LargeBounds } from '../../replica/requests/large-proposals.ts'
+import type { LargeWriteLimits } from '../../replica/requests/large-proposals.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../store/options.ts'
 import type { HistoryReader } from '../../store/ports.ts'
 import type { Config } from '../config/config.ts'
@@ -38,7 +38,7 @@ const CHECKPOINT_FRACTION = 1 / 2
  * The fraction of the disk for one checkpoint, and for one replica iteration. Several overdue checkpoints may be in the log, the history
  * and LevelDB at once.
  */
-const STEP_FRACTION = 1 / 128
+const BATCH_DISK_FRACTION = 1 / 128
 const SEGMENT_FRACTION = 1 / 8
 const WRITE_BUFFER_FRACTION = 1 / 4
 /** The total size of the commands that may be pending in this member. */
@@ -47,7 +47,7 @@ const REQUEST_BYTES_MAX = 256 * 1024 * 1024
  * Throttles large writes on the leader. A 5 MB write blocks each member's event loop for about 100 ms. With a pause of twice that time
  * after it, most small writes are not delayed.
  */
-const LARGE_WRITE_LIMITS: LargeBounds = {
+const LARGE_WRITE_LIMITS: LargeWriteLimits = {
   smallBytesMax: 16 * 1024,
   batchBytesMax: 1024 * 1024,
   heldBytesMax: 64 * 1024 * 1024,
@@ -57,7 +57,7 @@ const LARGE_WRITE_LIMITS: LargeBounds = {
 /** How long a removed member still receives the log. It is longer than the drain of its clients' requests (`DRAIN_MS_MAX` in `member.ts`). */
 const REMOVED_MEMBER_GRACE_MS = 2000
 /** The request timeout is this plus two election timeouts. */
-const REQUEST_MS_BASE = 5000
+const REQUEST_TIMEOUT_BASE_MS = 5000
 
 /** The length of a Raft tick, in whole milliseconds, since timers have no finer resolution. */
 export function tickMsOf({ heartbeatIntervalMs }: Config): number {
@@ -66,32 +66,32 @@ export function tickMsOf({ heartbeatIntervalMs }: Config): number {
 
 /** The replica and Raft settings for member `id`, given the size of its disk and memory. */
 export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
-  const shares = memorySharesOf(memoryBytes)
+  const memoryShares = memorySharesOf(memoryBytes)
   const tickMs = tickMsOf(config)
   const electionTicks = Math.round(config.electionTimeoutMs / tickMs)
-  const stepBytes = Math.ceil(diskBytes * STEP_FRACTION)
-  const logBytesMax = Math.min(LOG_BYTES_MAX, shares.log, retentionShareOf(diskBytes, config.quotaBackendBytes))
+  const batchBytes = Math.ceil(diskBytes * BATCH_DISK_FRACTION)
+  const logBytesMax = Math.min(LOG_BYTES_MAX, memoryShares.log, retentionShareOf(diskBytes, config.quotaBackendBytes))
   return {
     raft: {
       ...RAFT_DEFAULTS,
       id,
       heartbeatTicks: Math.round(config.heartbeatIntervalMs / tickMs),
       electionTicks,
-      goneTicksMax: Math.min(RAFT_DEFAULTS.goneTicksMax, electionTicks),
-      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn, stepBytes),
-      uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
+      leaderGoneTicksMax: Math.min(RAFT_DEFAULTS.leaderGoneTicksMax, electionTicks),
+      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, memoryShares.iteration, batchBytes),
+      uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, memoryShares.queue),
       random: Math.random,
     },
     log: { entriesMax: config.snapshotCount, bytesMax: logBytesMax },
     checkpoint: {
       entries: Math.max(CHECKPOINT_ENTRIES_MIN, Math.min(CHECKPOINT_ENTRIES_MAX, config.snapshotCount)),
-      bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_FRACTION, stepBytes),
+      bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_FRACTION, batchBytes),
     },
     // The member's internal requests need slots too.
-    requestsMax: withReserve(config.maxRequestsInFlight) + INTERNAL_REQUESTS_MAX,
-    requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
-    large: LARGE_WRITE_LIMITS,
-    requestMsMax: REQUEST_MS_BASE + 2 * config.electionTimeoutMs,
+    requestsMax: withHeadroom(config.maxRequestsInFlight) + INTERNAL_REQUESTS_MAX,
+    requestBytesMax: Math.min(REQUEST_BYTES_MAX, memoryShares.queue),
+    largeWrites: LARGE_WRITE_LIMITS,
+    requestTimeoutMs: REQUEST_TIMEOUT_BASE_MS + 2 * config.electionTimeoutMs,
     electionTimeoutMs: config.electionTimeoutMs,
     removalGraceMs: REMOVED_MEMBER_GRACE_MS,
     inboxMax: INBOX_MESSAGES_MAX,
@@ -103,10 +103,10 @@ export function fileSizesOf(
   config: Config,
   diskBytes: number,
 ): Pick<DatabaseOptions, 'segmentBytes' | 'writeBufferBytes'> {
-  const share = retentionShareOf(diskBytes, config.quotaBackendBytes)
+  const retentionBytes = retentionShareOf(diskBytes, config.quotaBackendBytes)
   return {
-    segmentBytes: Math.ceil(Math.min(SEGMENT_BYTES, share * SEGMENT_FRACTION)),
-    writeBufferBytes: Math.ceil(Math.min(WRITE_BUFFER_BYTES, share * WRITE_BUFFER_FRACTION)),
+    segmentBytes: Math.ceil(Math.min(SEGMENT_BYTES, retentionBytes * SEGMENT_FRACTION)),
+    writeBufferBytes: Math.ceil(Math.min(WRITE_BUFFER_BYTES, retentionBytes * WRITE_BUFFER_FRACTION)),
   }
 }
 
@@ -115,7 +115,7 @@ export function storeSettings(config: Config, disk: HistoryReader, diskBytes: nu
   const eventsBytesMax = Math.min(config.eventHistoryBytes, retentionShareOf(diskBytes, config.quotaBackendBytes))
   return {
     history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: config.eventHistory, eventsBytesMax },
-    watchersMax: withReserve(config.maxWatchers),
+    watchersMax: withHeadroom(config.maxWatchers),
     historyReader: disk,
   }
 }

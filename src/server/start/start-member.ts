@@ -4,11 +4,11 @@
  */
 
 import type { Logger } from 'pino'
-import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
+import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import type { Config } from '../config/config.ts'
 import type { MemberRuntimeOptions, RunningMember } from '../running.ts'
 import { type MemberTls, openTls } from '../tls/member-tls.ts'
-import { checkMemberProtection } from '../tls/protection.ts'
+import { checkMemberSecurity } from '../tls/security-checks.ts'
 import { type MemberData, openData } from './open-data.ts'
 import { fileBudgetOf } from './open-files.ts'
 import { StartupProgress } from './startup-progress.ts'
@@ -24,21 +24,21 @@ export async function startMember(
   log: Logger,
   runtime: MemberRuntimeOptions = {},
 ): Promise<RunningMember> {
-  refusePlugNPlay()
-  checkMemberProtection(config)
+  assertNotYarnPnp()
+  checkMemberSecurity(config)
   const fileBudget = fileBudgetOf(config)
-  let opening: Promise<MemberTls> | undefined
+  let tlsOpening: Promise<MemberTls> | undefined
   const tls = (): Promise<MemberTls> => {
-    opening ??= openTls(config, log)
-    return opening
+    tlsOpening ??= openTls(config, log)
+    return tlsOpening
   }
-  const loading = new StartupProgress({
+  const startupProgress = new StartupProgress({
     config,
     log,
     fileBudget,
     tls,
     onProgress: runtime.onProgress,
-    slowStartMs: runtime.longStartMs,
+    slowStartMs: runtime.slowStartMs,
   })
   let data: MemberData | undefined
   try {
@@ -46,14 +46,14 @@ export async function startMember(
     setImmediate(() => void import('../member.ts').catch(() => {}))
     data = await openData(config, log, async () => (await tls()).peer, {
       signal: runtime.signal,
-      onRowsRead: (...progress) => loading.onRowsRead(...progress),
-      waitForAdmission: (reason) => loading.waitForAdmission(reason),
+      onRowsRead: (...progress) => startupProgress.onRowsRead(...progress),
+      onWaitingToJoin: (reason) => startupProgress.onWaitingToJoin(reason),
     })
     const { assembleMember } = await import('../member.ts')
-    loading.onCatchingUp()
-    return await assembleMember(data, { config, log, tls: await tls(), fileBudget, runtime }, loading)
+    startupProgress.onCatchingUp()
+    return await assembleMember(data, { config, log, tls: await tls(), fileBudget, runtime }, startupProgress)
   } catch (error) {
-    await loading.close()
+    await startupProgress.close()
     await data?.disk.close()
     throw error
   }

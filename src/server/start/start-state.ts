@@ -13,12 +13,16 @@ import {
   savedJoinProgress,
   type UnboundDirectory,
 } from '../../replica/admission/enroll.ts'
-import { memberRemovedRejection, ROLLED_BACK } from '../../replica/admission/rejections.ts'
+import { memberRemovedRejection, ROLLED_BACK_MESSAGE } from '../../replica/admission/rejections.ts'
 import type { Disk, StoredMemberState } from '../../replica/disk.ts'
 import { type BindingTableData, NO_INCARNATION, singleMemberBindings } from '../../replica/membership/binding-table.ts'
 import { bindingMetadata, saveState } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { forcedClusterMetadata, isForced, toSingleMemberCluster } from '../../replica/start/force-new-cluster.ts'
+import {
+  forcedClusterMetadata,
+  isNewClusterForced,
+  toSingleMemberCluster,
+} from '../../replica/start/force-new-cluster.ts'
 import { joiningState } from '../../replica/start/joining.ts'
 import { LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import { StoreError } from '../../store/errors.ts'
@@ -29,11 +33,11 @@ import { checkBootstrap } from '../config/bootstrap.ts'
 import { MemberError } from '../errors.ts'
 import { AdmissionNetwork, type AdmissionParts, randomId, startFlags } from './admission-network.ts'
 import { preventSecondBootstrap } from './folder-check.ts'
-import { WAITS_FOR_DISCOVERY } from './wait-reasons.ts'
+import { DISCOVERY_WAIT_REASON } from './wait-reasons.ts'
 
 const DATA_LOST_MESSAGE = 'this member has been part of a cluster, and its data are not in its data directory'
 
-/** The initial state for a member's components. */
+/** The initial state for a member's components. `roster` is the binding table, which binds each member id to one data directory. */
 export interface StartState extends StoredMemberState {
   readonly roster: BindingTableData
 }
@@ -54,14 +58,14 @@ export async function resolveStartState(
   saved: StoredMemberState | undefined,
   options: StoreOptions,
   parts: AdmissionParts,
-  ifEmpty: UnboundDirectory = { holds: 'nothing' },
+  ifEmpty: UnboundDirectory = { contents: 'nothing' },
 ): Promise<StartState> {
   const { config, log } = parts
-  const isNew = ifEmpty.holds === 'nothing'
+  const isNew = ifEmpty.contents === 'nothing'
   // If muster's data were lost, do not fall back to etcd's, which are older.
   const state = saved ?? (isNew ? await takeOverEtcdData(disk, options, parts) : undefined)
   if (state === undefined) {
-    // Mark the option as used, since it may be in a file that all members share.
+    // Record that `--force-new-cluster` was used (`isRefounded`), since the option may be in a file that all members share.
     if (config.forceNewCluster) await disk.write({ metadata: { isRefounded: true } }, false)
     if (isNew) return bootstrapOrJoin(disk, await resolveFirstStartFlags(disk, parts), ifEmpty, options, parts)
     const flags = startFlags(config)
@@ -82,31 +86,37 @@ export async function resolveStartState(
   const isForcing = shouldForceNewCluster(disk, state, parts)
   if (store.members.isRemoved(raft.identity.memberId)) {
     // Until the removal is complete, its vote may still be needed (`cluster/removal.ts`).
-    const { code, sentence } = memberRemovedRejection()
-    if (!isMember(raft.membership, raft.identity.memberId) || isForcing) throw new MemberError(code, sentence)
+    const { code, message } = memberRemovedRejection()
+    if (!isMember(raft.membership, raft.identity.memberId) || isForcing) throw new MemberError(code, message)
   }
   if (isForcing) return startAsForcedCluster(disk, state, parts)
   // The option was removed, so it takes effect again the next time it is given.
   if (disk.metadata.isRefounded && !config.forceNewCluster) await disk.write({ metadata: { isRefounded: null } }, true)
   if (disk.metadata.roster?.rolledBack?.includes(raft.identity.memberId))
-    throw new StoreError('MUSTER_DATA_DAMAGED', ROLLED_BACK)
+    throw new StoreError('MUSTER_DATA_DAMAGED', ROLLED_BACK_MESSAGE)
   if (!disk.metadata.isRestored) return ensureBindingTable(disk, state)
-  return bootstrapOrJoin(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
+  return bootstrapOrJoin(disk, startFlags(config), { contents: 'backup', restored: state }, options, parts)
 }
 
 /** Returns the flags for a member that has never run, with the initial members from discovery. */
-async function resolveFirstStartFlags(disk: Disk, { config: given, log, onWait }: AdmissionParts): Promise<StartFlags> {
-  const flags = startFlags(given)
+async function resolveFirstStartFlags(
+  disk: Disk,
+  { config: originalConfig, log, onWait }: AdmissionParts,
+): Promise<StartFlags> {
+  const flags = startFlags(originalConfig)
   const discovered = savedJoinProgress(disk)?.discovered
-  if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
-  if (given.discovery !== '') onWait?.(WAITS_FOR_DISCOVERY)
+  if (discovered?.token === originalConfig.discovery) return { ...flags, ...discovered, isDiscovered: true }
+  if (originalConfig.discovery !== '') onWait?.(DISCOVERY_WAIT_REASON)
   const config = await resolveInitialCluster(
-    await preventSecondBootstrap(given),
+    await preventSecondBootstrap(originalConfig),
     (token) => initialMemberId(flags.peerUrls, token),
     { log },
   )
   checkBootstrap(config)
-  return { ...startFlags(config), isDiscovered: given.discovery !== '' && config.initialClusterState === 'new' }
+  return {
+    ...startFlags(config),
+    isDiscovered: originalConfig.discovery !== '' && config.initialClusterState === 'new',
+  }
 }
 
 async function bootstrapOrJoin(
@@ -116,30 +126,30 @@ async function bootstrapOrJoin(
   options: StoreOptions,
   parts: AdmissionParts,
 ): Promise<StartState> {
-  const search = new AdmissionNetwork(parts)
+  const network = new AdmissionNetwork(parts)
   try {
-    const result = await enroll(disk, flags, directory, options, search)
-    if (result.kind === 'refuse') throw new MemberError(result.code, result.sentence)
-    const { raft, store, roster } = result
-    if (directory.holds === 'lost') {
+    const result = await enroll(disk, flags, directory, options, network)
+    if (result.kind === 'rejected') throw new MemberError(result.code, result.message)
+    const { raft, store, bindings } = result
+    if (directory.contents === 'lost') {
       parts.log.warn(
         { member: raft.identity.memberId },
         'this member has rejoined the cluster with a new id, and is sent all data again',
       )
     }
-    return { raft, store, roster }
+    return { raft, store, roster: bindings }
   } finally {
-    await search.close()
+    await network.close()
   }
 }
 
 /** Gives a data directory from etcd or an older release its id. The other members record it at the first handshake. */
 async function ensureBindingTable(disk: Disk, state: StoredMemberState): Promise<StartState> {
-  const { roster: known } = disk.metadata
-  if (known !== undefined) return { ...state, roster: known }
-  const roster = singleMemberBindings(NO_INCARNATION, state.raft.identity.memberId, randomId())
-  await disk.write({ metadata: bindingMetadata(roster) }, true)
-  return { ...state, roster }
+  const { roster: savedBindings } = disk.metadata
+  if (savedBindings !== undefined) return { ...state, roster: savedBindings }
+  const bindings = singleMemberBindings(NO_INCARNATION, state.raft.identity.memberId, randomId())
+  await disk.write({ metadata: bindingMetadata(bindings) }, true)
+  return { ...state, roster: bindings }
 }
 
 /** Converts the data that etcd left in the data directory into this member's state. Returns undefined if there are none. */
@@ -151,8 +161,8 @@ async function takeOverEtcdData(
   const { dataDir } = config
   if (!hasEtcdData(dataDir)) return undefined
   // Imported lazily, since only this one start needs it and most members never had etcd data.
-  const { readToTakeOver, takeOver } = await import('../../disk/etcd/take-over.ts')
-  const data = await readToTakeOver(dataDir, config.leaveApi3Keys, config.walDir)
+  const { readForTakeover, takeOver } = await import('../../disk/etcd/take-over.ts')
+  const data = await readForTakeover(dataDir, config.leaveApi3Keys, config.walDir)
   if (data.damagedSnapshot !== undefined) {
     const file = data.damagedSnapshot
     log.warn(
@@ -187,13 +197,13 @@ function isSoleMember({ raft, store }: StoredMemberState): boolean {
 
 /** Whether the member list has this member at these peer URLs. */
 function isListedAt({ raft, store }: StoredMemberState, peerUrls: readonly string[]): boolean {
-  const known = store.members.get(raft.identity.memberId)?.peerURLs ?? []
-  return known.toSorted().join() === peerUrls.toSorted().join()
+  const listedUrls = store.members.get(raft.identity.memberId)?.peerURLs ?? []
+  return listedUrls.toSorted().join() === peerUrls.toSorted().join()
 }
 
 function shouldForceNewCluster(disk: Disk, state: StoredMemberState, { config, log }: AdmissionParts): boolean {
   const { clusterId } = state.raft.identity
-  if (isForced(config, clusterId, disk.metadata)) return true
+  if (isNewClusterForced(config, clusterId, disk.metadata)) return true
   if (config.forceNewClusterFrom !== '') {
     log.warn(
       { clusterId },
@@ -223,11 +233,11 @@ async function startAsForcedCluster(
   }
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
   const newRaftState = toSingleMemberCluster(raft, store, peerUrls, systemClock.wallMs())
-  const facts = forcedClusterMetadata(config, newRaftState.identity.memberId, randomId)
-  await saveState(disk, { raft: newRaftState, store }, facts)
+  const metadata = forcedClusterMetadata(config, newRaftState.identity.memberId, randomId)
+  await saveState(disk, { raft: newRaftState, store }, metadata)
   log.warn(
     { clusterId: newRaftState.identity.clusterId, peerUrls },
     'made a new cluster of this member alone, with all its keys. Remove --force-new-cluster, and add the other members again',
   )
-  return { raft: newRaftState, store, roster: facts.roster }
+  return { raft: newRaftState, store, roster: metadata.roster }
 }

@@ -34,7 +34,7 @@ export interface StartupProgressOptions {
   readonly fileBudget: FileBudget
   readonly tls: () => Promise<Pick<MemberTls, 'client'>>
   /** Receives periodic progress messages during a slow startup. */
-  readonly onProgress: ((sentence: string) => void) | undefined
+  readonly onProgress: ((message: string) => void) | undefined
   readonly slowStartMs?: number | undefined
 }
 
@@ -49,7 +49,7 @@ export class StartupProgress {
   #fraction = 0
   #reportCount = 0
   #reportTimer: NodeJS.Timeout | undefined
-  #opening: Promise<LoadingServer | undefined> | undefined
+  #earlyServerOpening: Promise<LoadingServer | undefined> | undefined
   #noQuorumHandlers: QuorumlessMember | undefined
   #isFinished = false
 
@@ -58,7 +58,7 @@ export class StartupProgress {
   }
 
   /** Why clients are not served yet. Undefined once startup has finished. */
-  get reason(): string | undefined {
+  get notServingReason(): string | undefined {
     return this.#isFinished ? undefined : this.#statusMessage()
   }
 
@@ -67,7 +67,7 @@ export class StartupProgress {
     this.#rows = rows
     this.#fraction = fraction
     const { slowStartMs = SLOW_START_MS } = this.#options
-    if (this.#opening !== undefined || performance.now() - this.#beganMs < slowStartMs) return
+    if (this.#earlyServerOpening !== undefined || performance.now() - this.#beganMs < slowStartMs) return
     this.#openOnce()
     this.#reportTimer = setInterval(() => this.#report(), REPORT_INTERVAL_MS).unref()
     this.#report()
@@ -77,7 +77,7 @@ export class StartupProgress {
    * Called while the member belongs to no cluster yet. If that lasts, the client ports open, so that it is not mistaken for a member that
    * is down.
    */
-  waitForAdmission(reason: string): void {
+  onWaitingToJoin(reason: string): void {
     this.#phase = 'joining'
     this.#waitReason = () => reason
     this.#admissionTimer ??= setTimeout(() => this.#openOnce(), this.#options.slowStartMs ?? QUORUM_WARNING_MS).unref()
@@ -116,9 +116,9 @@ export class StartupProgress {
   }
 
   /** Ends the startup, and passes any early listeners to `http`. @returns whether the required URLs are already open. */
-  async handOverListeners(http: HttpServer): Promise<boolean> {
+  async transferListeners(http: HttpServer): Promise<boolean> {
     this.#end()
-    const earlyServer = await this.#opening
+    const earlyServer = await this.#earlyServerOpening
     if (earlyServer === undefined) return false
     await http.takeOver(earlyServer)
     return true
@@ -127,7 +127,7 @@ export class StartupProgress {
   /** Called when the startup has failed, or this member will not serve clients. */
   async close(): Promise<void> {
     this.#end()
-    const earlyServer = await this.#opening
+    const earlyServer = await this.#earlyServerOpening
     await earlyServer?.close()
   }
 
@@ -138,7 +138,7 @@ export class StartupProgress {
   }
 
   #openOnce(): void {
-    this.#opening ??= this.#open().catch((error: unknown) => {
+    this.#earlyServerOpening ??= this.#open().catch((error: unknown) => {
       // If the port is still unavailable later, the normal startup reports that.
       this.#options.log.debug({ err: error }, 'not listening yet')
       return undefined
@@ -159,8 +159,13 @@ export class StartupProgress {
       makeSecureServer: (await tls()).client?.createServer,
       name: config.name,
       version: packageVersion(),
-      stranded: () => this.#noQuorumHandlers,
-      loading: () => ({ phase: this.#phase, rows: this.#rows, share: this.#fraction, sentence: this.#statusMessage() }),
+      quorumlessMember: () => this.#noQuorumHandlers,
+      getProgress: () => ({
+        phase: this.#phase,
+        rows: this.#rows,
+        share: this.#fraction,
+        message: this.#statusMessage(),
+      }),
     })
     try {
       await earlyServer.clients.listen(requiredUrls(config.listenClientUrls))

@@ -2,8 +2,9 @@
  * Coordinates the takeover of an etcd cluster with several members.
  *
  * Each member waits on its peer port until the members have agreed whose data to continue from (`takeover-paxos.ts`). That member
- * bootstraps the muster cluster with the same ids, names and indexes. The others join it under their old ids and receive all data. A Paxos
- * promise is written to disk before it is sent, so the takeover may be interrupted anywhere and resumes at the next start.
+ * (`founder` in the messages) bootstraps the muster cluster with the same ids, names and indexes. The others join it under their old ids
+ * and receive all data. The Paxos acceptor state (`pledge` in the messages) is written to disk before it is sent, so the takeover may be
+ * interrupted anywhere and resumes at the next start.
  */
 
 import { setTimeout as wait } from 'node:timers/promises'
@@ -14,9 +15,9 @@ import { readAcceptorState, writeTakeoverFile } from '../../disk/etcd/takeover-f
 import {
   callTakeoverPeer,
   createTakeoverListener,
-  type RunningMember,
   type TakeoverAcceptorState,
   type TakeoverChoice,
+  type TakeoverFinishedPeer,
   type TakeoverRequest,
   type TakeoverStatus,
 } from '../../peer/etcd-takeover.ts'
@@ -31,10 +32,10 @@ import { MemberError } from '../errors.ts'
 import type { AdmissionParts } from './admission-network.ts'
 import { listenAll } from './listen.ts'
 import { hasSameVoters, mostUpToDate, runPaxosRound } from './takeover-paxos.ts'
-import { WAITS_FOR_TAKEOVER } from './wait-reasons.ts'
+import { TAKEOVER_WAIT_REASON } from './wait-reasons.ts'
 
 /** The timeout for a peer's reply, which includes writing a promise to disk. */
-const REPLY_MS_MAX = 2000
+const REPLY_TIMEOUT_MS = 2000
 /** The delay between rounds. Random jitter makes it up to twice as long, so that two proposers do not keep colliding. */
 const RETRY_MS = 300
 /** Unchanged reasons for waiting are logged again after this many rounds. */
@@ -69,10 +70,10 @@ export async function negotiateTakeover(parts: TakeoverParts): Promise<ClusterLi
     for (let round = 0; ; round += 1) {
       parts.signal?.throwIfAborted()
       const result = await participant.runRound()
-      if (result === 'founder') return undefined
+      if (result === 'chosen') return undefined
       if ('listing' in result) return result.listing
-      parts.onWait?.(WAITS_FOR_TAKEOVER)
-      const reasons = result.waitsFor.join('; ') || 'they have not agreed yet'
+      parts.onWait?.(TAKEOVER_WAIT_REASON)
+      const reasons = result.waitReasons.join('; ') || 'they have not agreed yet'
       if (reasons !== loggedReasons || round % LOG_EVERY_ROUNDS === 0) {
         log.warn(
           {},
@@ -89,7 +90,7 @@ export async function negotiateTakeover(parts: TakeoverParts): Promise<ClusterLi
   }
 }
 
-type RoundResult = 'founder' | { readonly listing: ClusterListing } | { readonly waitsFor: readonly string[] }
+type RoundResult = 'chosen' | { readonly listing: ClusterListing } | { readonly waitReasons: readonly string[] }
 
 class TakeoverParticipant {
   readonly members: readonly PeerListedMember[]
@@ -130,40 +131,40 @@ class TakeoverParticipant {
   /** Polls the other members, and runs Paxos if this member is the one to propose. */
   async runRound(): Promise<RoundResult> {
     const own = this.status()
-    const waitsFor: string[] = []
-    const waiting: TakeoverStatus[] = [own]
+    const waitReasons: string[] = []
+    const statuses: TakeoverStatus[] = [own]
     const others = this.members.filter(({ id }) => id !== own.memberId)
     const replies = await Promise.all(others.map((member) => this.#send(member, undefined)))
     for (const [at, reply] of replies.entries()) {
       const name = this.#nameOf((others[at] as PeerListedMember).id)
-      if (reply instanceof Error) waitsFor.push(`${name} (${reply.message})`)
+      if (reply instanceof Error) waitReasons.push(`${name} (${reply.message})`)
       else if ('listing' in reply) {
         const mismatch = this.#mismatchReason(reply)
         if (mismatch === undefined) {
           assertMayJoin(reply.listing, own.memberId)
           return reply
         }
-        waitsFor.push(`${name} (${mismatch})`)
-      } else if (hasSameVoters(own, reply)) waiting.push(reply)
-      else waitsFor.push(`${name} (its etcd knew other members: start the etcds once more, until they agree)`)
+        waitReasons.push(`${name} (${mismatch})`)
+      } else if (hasSameVoters(own, reply)) statuses.push(reply)
+      else waitReasons.push(`${name} (its etcd knew other members: start the etcds once more, until they agree)`)
     }
-    const best = mostUpToDate(waiting)
-    const isChosen = waiting.some(({ pledge: acceptorState }) => acceptorState.accepted?.founder === own.memberId)
-    if (!isMajority(waiting, own.voters.length)) return { waitsFor }
-    const choice = best === own || isChosen ? await this.#agree(own, waiting) : undefined
-    if (choice?.founder === own.memberId) return 'founder'
-    const first = choice?.founder ?? best.memberId
-    if (first !== own.memberId) waitsFor.push(`${this.#nameOf(first)} has the latest data, and goes first`)
-    return { waitsFor }
+    const best = mostUpToDate(statuses)
+    const isChosen = statuses.some(({ pledge: acceptorState }) => acceptorState.accepted?.founder === own.memberId)
+    if (!isMajority(statuses, own.voters.length)) return { waitReasons }
+    const choice = best === own || isChosen ? await this.#runPaxos(own, statuses) : undefined
+    if (choice?.founder === own.memberId) return 'chosen'
+    const chosenId = choice?.founder ?? best.memberId
+    if (chosenId !== own.memberId) waitReasons.push(`${this.#nameOf(chosenId)} has the latest data, and goes first`)
+    return { waitReasons }
   }
 
   #nameOf(id: MemberId): string {
     return this.members.find((member) => member.id === id)?.name || id
   }
 
-  async #agree(own: TakeoverStatus, waiting: readonly TakeoverStatus[]): Promise<TakeoverChoice | undefined> {
+  async #runPaxos(own: TakeoverStatus, statuses: readonly TakeoverStatus[]): Promise<TakeoverChoice | undefined> {
     try {
-      return await runPaxosRound(own, waiting, async (id, request) => {
+      return await runPaxosRound(own, statuses, async (id, request) => {
         if (id === own.memberId) return this.handleRequest(request)
         const member = this.members.find((other) => other.id === id)
         const reply = member === undefined ? undefined : await this.#send(member, request)
@@ -179,11 +180,11 @@ class TakeoverParticipant {
   async #send(
     member: PeerListedMember,
     request: TakeoverRequest | undefined,
-  ): Promise<TakeoverStatus | RunningMember | Error> {
+  ): Promise<TakeoverStatus | TakeoverFinishedPeer | Error> {
     let reason = new Error('it has no peer URLs')
     for (const url of member.peerURLs) {
       try {
-        return await callTakeoverPeer(url, request, this.#parts.tls, REPLY_MS_MAX)
+        return await callTakeoverPeer(url, request, this.#parts.tls, REPLY_TIMEOUT_MS)
       } catch (error) {
         reason = error instanceof Error ? error : new Error(String(error))
       }
@@ -192,7 +193,7 @@ class TakeoverParticipant {
   }
 
   /** Returns why another member's running cluster is not the continuation of these data, or undefined if it is. */
-  #mismatchReason({ listing: { clusterId }, appliedIndex }: RunningMember): string | undefined {
+  #mismatchReason({ listing: { clusterId }, appliedIndex }: TakeoverFinishedPeer): string | undefined {
     const own = this.status()
     if (clusterId !== own.clusterId) return `it runs in cluster ${clusterId}, and this is ${own.clusterId}`
     if (appliedIndex >= own.commitIndex) return undefined
@@ -204,6 +205,6 @@ class TakeoverParticipant {
 function assertMayJoin(listing: ClusterListing, self: MemberId): void {
   const listed = listing.members.find(({ id }) => id === self)
   if (listed?.clientURLs.length === 0) return
-  const { code, sentence } = listed === undefined ? memberRemovedRejection() : alreadyBootstrappedRejection(self)
-  throw new MemberError(code, sentence)
+  const { code, message } = listed === undefined ? memberRemovedRejection() : alreadyBootstrappedRejection(self)
+  throw new MemberError(code, message)
 }

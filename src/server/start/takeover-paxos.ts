@@ -14,17 +14,18 @@ import { hasPromised, isChosen, isMajority, nextBallot, valueToPropose } from '.
 export type SendTakeoverRequest = (id: MemberId, request: TakeoverRequest) => Promise<TakeoverStatus | undefined>
 
 /**
- * Makes one attempt. Returns undefined if it failed and may be retried.
+ * Makes one attempt. Returns the choice, whose `founder` is the member that bootstraps the cluster, or undefined if the attempt failed and
+ * may be retried.
  *
- * @param seen The most recently polled states of the members.
+ * @param polledStatuses The most recently polled states of the members.
  * @throws RangeError if an earlier choice lacks entries that are known to be acknowledged.
  */
 export async function runPaxosRound(
   own: TakeoverStatus,
-  seen: readonly TakeoverStatus[],
+  polledStatuses: readonly TakeoverStatus[],
   send: SendTakeoverRequest,
 ): Promise<TakeoverChoice | undefined> {
-  const ballot = nextBallot([own, ...seen], own.memberId)
+  const ballot = nextBallot([own, ...polledStatuses], own.memberId)
   const sendToAll = async (ids: readonly MemberId[], request: TakeoverRequest): Promise<readonly TakeoverStatus[]> => {
     const replies = await Promise.all(ids.map((id) => send(id, request)))
     return replies.filter((reply) => reply !== undefined && hasSameVoters(own, reply)) as readonly TakeoverStatus[]

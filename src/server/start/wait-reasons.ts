@@ -8,8 +8,8 @@ import type { PeerErrorCode } from '../../peer/errors.ts'
 import type { RemoteStatus } from '../../peer/remote-peer.ts'
 import type { PeerProbeResult } from '../../replica/admission/types.ts'
 
-export const WAITS_FOR_DISCOVERY = 'waiting for the discovery service to list all members'
-export const WAITS_FOR_TAKEOVER = "waiting for the other members, to take over etcd's data with them"
+export const DISCOVERY_WAIT_REASON = 'waiting for the discovery service to list all members'
+export const TAKEOVER_WAIT_REASON = "waiting for the other members, to take over etcd's data with them"
 
 const CONNECTION_FAILURES: Partial<Record<PeerErrorCode, string>> = {
   MUSTER_PEER_TLS: 'a certificate is not trusted, or a clock is wrong',

@@ -7,8 +7,8 @@
 
 import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
+import { faultsOf } from './certificate-faults.ts'
 import { filesOf, readMaterial, stampOf, type TlsFile, type TlsMaterial } from './certificates.ts'
-import { faultsOf } from './faults.ts'
 import { requiresCertificate, TLS_LIMITS, type TlsError, type TlsRole } from './settings.ts'
 
 export interface CertificateFilesOptions {
@@ -18,7 +18,7 @@ export interface CertificateFilesOptions {
   /** The wall clock against which validity is checked. */
   readonly nowMs: () => number
   /** Hosts of the https URLs that the member advertises. */
-  readonly advertised?: readonly string[] | undefined
+  readonly advertisedHosts?: readonly string[] | undefined
   /** Called before each check. Generates a new self-signed pair if the current one has expired. */
   readonly renew?: (current: TlsMaterial) => Promise<void>
 }
@@ -29,7 +29,7 @@ export class CertificateFiles {
   readonly #files: readonly TlsFile[]
   #material: TlsMaterial
   #faults: readonly string[]
-  /** The stamp of the files from which `#material` was read. */
+  /** The stamp (a string made from each file's `stat`) of the files from which `#material` was read. */
   #stamp: string
   /** The stamp of files that have failed to load once. They may be in the middle of being replaced. */
   #failedStamp: string | undefined
@@ -76,8 +76,8 @@ export class CertificateFiles {
   }
 
   /**
-   * A problem that the operator must fix before the next start. Certificate faults count only with a member's folder, since other setups
-   * may verify certificates in their own way.
+   * A problem that the operator must fix before the next start. Certificate faults count only if the member runs from a folder that `muster
+   * init` wrote, since other setups may verify certificates in their own way.
    */
   get problem(): string | undefined {
     if (this.#loggedReason !== '') return `the changed certificate files are not used: ${this.#loggedReason}`
@@ -112,14 +112,14 @@ export class CertificateFiles {
     }
     this.#logValidity()
     const stamp = await stampOf(this.#files)
-    if (stamp === this.#stamp) return this.#use(this.#material, stamp)
+    if (stamp === this.#stamp) return this.#activate(this.#material, stamp)
     try {
       const material = await readMaterial(role, settings)
       // The files changed during the read, so the result may mix two versions.
       if ((await stampOf(this.#files)) !== stamp) return
       const regression = this.#regressionIn(material)
       if (regression !== undefined) this.#reject(stamp, regression)
-      else this.#use(material, stamp)
+      else this.#activate(material, stamp)
     } catch (error) {
       this.#reject(stamp, (error as TlsError).message)
     }
@@ -133,12 +133,12 @@ export class CertificateFiles {
   }
 
   #faultsOf(material: TlsMaterial): readonly string[] {
-    const { role, settings, advertised = [] } = this.#options
-    const faults = faultsOf(material, advertised, role === 'peer' && requiresCertificate(settings))
+    const { role, settings, advertisedHosts = [] } = this.#options
+    const faults = faultsOf(material, advertisedHosts, role === 'peer' && requiresCertificate(settings))
     return faults.map((fault) => `the certificate in ${settings.certFile} ${fault}`)
   }
 
-  #use(material: TlsMaterial, stamp: string): void {
+  #activate(material: TlsMaterial, stamp: string): void {
     this.#stamp = stamp
     this.#failedStamp = undefined
     this.#loggedReason = ''
@@ -148,9 +148,13 @@ export class CertificateFiles {
     this.#isValidityLogged = false
     const { role, log } = this.#options
     const { leaf } = material
-    const about = leaf === undefined ? {} : { subject: leaf.subject, validTo: leaf.validToDate.toISOString() }
+    const certificateFields =
+      leaf === undefined ? {} : { subject: leaf.subject, validTo: leaf.validToDate.toISOString() }
     const files = this.#files.map(({ path }) => path)
-    log.info({ tls: role, files, ...about }, 'certificate files have changed: new connections use the new ones')
+    log.info(
+      { tls: role, files, ...certificateFields },
+      'certificate files have changed: new connections use the new ones',
+    )
     this.#logWarnings()
     this.#logValidity()
     for (const listener of this.#listeners) listener()

@@ -37,12 +37,12 @@ export interface TlsMaterial {
   readonly options: SecureContextOptions
   /** Made from `options`, for dialling. */
   readonly context: SecureContext
-  /** The first certificate of the file. Undefined if there is none, for a side that only dials. */
+  /** The first certificate of the file. Undefined if there is none, as when TLS is used only for outgoing connections. */
   readonly leaf: X509Certificate | undefined
   /** From `leaf` towards its root, as far as the files go. */
   readonly chain: readonly X509Certificate[]
   /** The CAs against which other parties verify `leaf`. Empty if they are not known here. */
-  readonly anchors: readonly X509Certificate[]
+  readonly trustAnchors: readonly X509Certificate[]
   readonly peerCheck: PeerCheck | undefined
   /** A hash of the contents of all files. */
   readonly fingerprint: string
@@ -64,7 +64,10 @@ export function filesOf(role: TlsRole, settings: TlsConfig): readonly TlsFile[] 
   return files.filter(({ path }) => path !== '')
 }
 
-/** The additional file in a member's folder. The oldest folders from `muster init` lack it. */
+/**
+ * The additional file in a member's folder from `muster init`: `ca.pem` for clients, `peers.json` for peers. Folders from the oldest
+ * releases lack it.
+ */
 function folderFileOf(role: TlsRole, { folder }: TlsConfig): TlsFile {
   const name = role === 'client' ? FolderFile.ca : FolderFile.peerRules
   return { flag: '--config-file', path: folder === undefined ? '' : join(folder, name) }
@@ -89,9 +92,9 @@ export async function stampOf(files: readonly TlsFile[]): Promise<string> {
 }
 
 /**
- * Reads the files of a side.
+ * Reads the files for client or peer connections.
  *
- * @throws TlsError MUSTER_TLS_FILE: one cannot be read or does not hold what it should, or certificate and key do not fit.
+ * @throws TlsError MUSTER_TLS_FILE: a file cannot be read or has the wrong contents, or certificate and key do not match.
  * MUSTER_TLS_SETTINGS: a cipher suite is unknown.
  */
 export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<TlsMaterial> {
@@ -116,7 +119,7 @@ export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<
   }
   const ciphers = opensslCiphers(settings.cipherSuites)
   const crls = crl === undefined ? [] : crlsIn(crlFile, crl)
-  const checked: SecureContextOptions = {
+  const optionsWithCrls: SecureContextOptions = {
     minVersion: 'TLSv1.2',
     // As in Go: the identity of a connection's peer cannot change after the handshake.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
@@ -126,18 +129,18 @@ export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<
     ...(crl === undefined ? {} : { crl: [...crls] }),
     ...(ciphers === undefined ? {} : { ciphers }),
   }
-  const contextWithCrls = makeContext(crlFile, certFile, checked)
+  const contextWithCrls = makeContext(crlFile, certFile, optionsWithCrls)
   const revocations = crl === undefined ? undefined : fallbackRevocations(crls, trusted.certificates)
-  const options = revocations === undefined ? checked : withoutCrls(checked)
+  const options = revocations === undefined ? optionsWithCrls : withoutCrls(optionsWithCrls)
   const context = revocations === undefined ? contextWithCrls : createSecureContext(options)
   const hash = createHash('sha256')
   for (const bytes of [cert, key, ca, crl, folderBytes]) hash.update(`${bytes?.length}:`).update(bytes ?? '')
   const warnings = [...presented.warnings, ...trusted.warnings]
-  const anchors =
+  const trustAnchors =
     (role === 'peer' ? trusted : folderBytes && certificatesIn(folderFile, folderBytes))?.certificates ?? []
   return {
-    ...{ options, context, leaf, anchors, fingerprint: hash.digest('base64'), revocations, warnings },
-    chain: leaf === undefined ? [] : chainOf(leaf, [...anchors, ...trusted.certificates, ...chain]),
+    ...{ options, context, leaf, trustAnchors, fingerprint: hash.digest('base64'), revocations, warnings },
+    chain: leaf === undefined ? [] : chainOf(leaf, [...trustAnchors, ...trusted.certificates, ...chain]),
     peerCheck: role === 'peer' ? folderBytes && peerCheckIn(folderFile, folderBytes) : undefined,
   }
 }
@@ -175,9 +178,9 @@ function systemRoots(role: TlsRole, settings: TlsConfig): SecureContextOptions {
 async function readBytes(file: TlsFile): Promise<Buffer | undefined> {
   if (file.path === '') return undefined
   try {
-    const found = await stat(file.path)
-    if (!found.isFile()) throw fileError(file, 'is not a regular file')
-    if (found.size > TLS_LIMITS.fileBytesMax)
+    const stats = await stat(file.path)
+    if (!stats.isFile()) throw fileError(file, 'is not a regular file')
+    if (stats.size > TLS_LIMITS.fileBytesMax)
       throw fileError(file, `is larger than ${TLS_LIMITS.fileBytesMax} bytes; is it the right file?`)
     return await readBytesAsync(file.path, TLS_LIMITS.fileBytesMax)
   } catch (error) {

@@ -1,13 +1,13 @@
 /** Helpers for certificate chains: signature checks, chain building and expiry. */
 import type { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import { warningFromMs } from '../../platform/expiry.ts'
+import { expiryWarningStartMs } from '../../platform/expiry.ts'
 
 /** The expiry of the certificate in a chain that expires first, in wall time. */
 export interface Expiry {
-  readonly toMs: number
-  readonly warningMs: number
-  readonly isOfCa: boolean
+  readonly expiresMs: number
+  readonly warnFromMs: number
+  readonly isCa: boolean
 }
 
 export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
@@ -45,9 +45,9 @@ export function expiryOf(chain: readonly X509Certificate[]): Expiry | undefined 
   const first = chain.findLast(({ validToDate }) => validToDate.getTime() === toMs)
   return (
     first && {
-      toMs,
-      warningMs: warningFromMs({ fromMs: first.validFromDate.getTime(), toMs }),
-      isOfCa: first !== chain[0],
+      expiresMs: toMs,
+      warnFromMs: expiryWarningStartMs({ fromMs: first.validFromDate.getTime(), toMs }),
+      isCa: first !== chain[0],
     }
   )
 }

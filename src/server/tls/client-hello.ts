@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 /** The record header: type, version and length. */
 const RECORD_HEADER_BYTES = 5
 /** Type of a record that carries handshake messages. */
-const HANDSHAKE = 22
+const HANDSHAKE_RECORD_TYPE = 22
 /** The message header: type and a three-byte length. */
 const MESSAGE_HEADER_BYTES = 4
 /** The most that is buffered. Clients send one or two kilobytes. A longer message is passed on incomplete. */
@@ -26,7 +26,7 @@ export function detectTls(socket: Socket, onDetected: (isTls: boolean) => void):
     if (bytes === null) return
     socket.off('readable', read)
     socket.unshift(bytes)
-    onDetected(bytes[0] === HANDSHAKE)
+    onDetected(bytes[0] === HANDSHAKE_RECORD_TYPE)
   }
   socket.on('readable', read)
 }
@@ -63,11 +63,11 @@ export function waitForClientHello(socket: Socket, onComplete: (putBack: () => v
  */
 export function isClientHelloComplete(bytes: Buffer): boolean {
   /** The bytes of the message so far, and the length that its header declares. */
-  let seen = 0
-  let announced = 0
+  let receivedBytes = 0
+  let declaredBytes = 0
   let at = 0
   while (at < bytes.length) {
-    if (bytes[at] !== HANDSHAKE) return true
+    if (bytes[at] !== HANDSHAKE_RECORD_TYPE) return true
     if (at + RECORD_HEADER_BYTES > bytes.length) return false
     const length = bytes.readUInt16BE(at + 3)
     // An empty handshake record is invalid.
@@ -75,13 +75,13 @@ export function isClientHelloComplete(bytes: Buffer): boolean {
     const begin = at + RECORD_HEADER_BYTES
     at = begin + length
     if (at > bytes.length) return false
-    const headerEnd = Math.min(at, begin + MESSAGE_HEADER_BYTES - seen)
+    const headerEnd = Math.min(at, begin + MESSAGE_HEADER_BYTES - receivedBytes)
     for (let next = begin; next < headerEnd; next += 1) {
       // Skip the first byte, which is the message type.
-      if (seen + next - begin > 0) announced = announced * 256 + bytes.readUInt8(next)
+      if (receivedBytes + next - begin > 0) declaredBytes = declaredBytes * 256 + bytes.readUInt8(next)
     }
-    seen += length
-    if (seen >= MESSAGE_HEADER_BYTES && seen >= MESSAGE_HEADER_BYTES + announced) return true
+    receivedBytes += length
+    if (receivedBytes >= MESSAGE_HEADER_BYTES && receivedBytes >= MESSAGE_HEADER_BYTES + declaredBytes) return true
   }
   return false
 }

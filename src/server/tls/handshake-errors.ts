@@ -46,7 +46,7 @@ const BY_ALERT: Readonly<Record<string, string>> = {
 }
 
 /** Returns why the handshake failed, or undefined if `error` is not a TLS error, such as a network failure or a disconnect. */
-export function reasonOf(error: Error): string | undefined {
+export function handshakeFailureReason(error: Error): string | undefined {
   const { code, reason } = error as Error & { readonly code?: unknown; readonly reason?: unknown }
   if (typeof code !== 'string') return undefined
   const known = BY_CODE[code]

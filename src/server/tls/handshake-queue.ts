@@ -20,22 +20,22 @@ const LONG_WAIT_MS = 500
 const YIELD_MS = 25
 
 /** The interface to the member's overload detection. */
-export interface ClientLoad {
+export interface OverloadSignals {
   readonly areRenewalsLate: boolean
   /** Reports how long the oldest queued connection has waited. */
   recordHandshakeWait(ms: number): void
 }
 
 export class HandshakeQueue {
-  readonly #load: ClientLoad | undefined
+  readonly #overload: OverloadSignals | undefined
   /** Oldest first. `handshakesMax` bounds it. */
   readonly #waiting: { readonly begin: () => void; readonly sinceMs: number }[] = []
   #isScheduled = false
   #hasAccepted = false
   #acceptingIterations = 0
 
-  constructor(load?: ClientLoad) {
-    this.#load = load
+  constructor(overload?: OverloadSignals) {
+    this.#overload = overload
   }
 
   /** Records that a connection was accepted in this iteration. */
@@ -57,7 +57,7 @@ export class HandshakeQueue {
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.length === 0) return
     this.#isScheduled = true
-    if (this.#acceptingIterations === 0 && this.#load?.areRenewalsLate === true) setTimeout(this.#serve, YIELD_MS)
+    if (this.#acceptingIterations === 0 && this.#overload?.areRenewalsLate === true) setTimeout(this.#serve, YIELD_MS)
     else setImmediate(this.#serve)
   }
 
@@ -66,7 +66,7 @@ export class HandshakeQueue {
     this.#acceptingIterations = this.#hasAccepted ? (this.#acceptingIterations + 1) % (ACCEPTING_ITERATIONS_MAX + 1) : 0
     this.#hasAccepted = false
     const waitedMs = performance.now() - (this.#waiting[0]?.sinceMs ?? performance.now())
-    this.#load?.recordHandshakeWait(waitedMs)
+    this.#overload?.recordHandshakeWait(waitedMs)
     for (let count = 0; this.#acceptingIterations === 0 && count < HANDSHAKES_PER_ITERATION_MAX; count += 1) {
       const next = waitedMs > LONG_WAIT_MS ? this.#waiting.pop() : this.#waiting.shift()
       next?.begin()

@@ -31,14 +31,14 @@ export interface CertificateSpec {
   readonly curve: keyof typeof SIGNATURES
   readonly subject: readonly [attribute: keyof typeof ATTRIBUTES, text: string]
   /** The validity period, in wall time. */
-  readonly fromMs: number
-  readonly toMs: number
+  readonly notBeforeMs: number
+  readonly notAfterMs: number
   /** The extended key usages, and the addresses and host names. Omitted for a CA. */
   readonly leaf?: { readonly purposes: readonly (keyof typeof PURPOSES)[]; readonly hosts: readonly string[] }
 }
 
 /** @param ca Without it the certificate is self-signed. @throws RangeError if the CA's key type is not supported. */
-export async function issue(spec: CertificateSpec, ca?: CertificatePair): Promise<CertificatePair> {
+export async function issueCertificate(spec: CertificateSpec, ca?: CertificatePair): Promise<CertificatePair> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)('ec', { namedCurve: spec.curve })
   const keyType = ca === undefined ? 'ec' : `${createPublicKey(ca.key).asymmetricKeyType}`
   const scheme = keyType === 'ec' ? SIGNATURES[spec.curve] : OTHER_SIGNATURES[keyType]
@@ -56,7 +56,7 @@ export async function issue(spec: CertificateSpec, ca?: CertificatePair): Promis
     signature: signatureAlgorithm,
     issuer: issuer?.subject ?? subject,
     subject,
-    validity: new x509.Validity({ notBefore: new Date(spec.fromMs), notAfter: new Date(spec.toMs) }),
+    validity: new x509.Validity({ notBefore: new Date(spec.notBeforeMs), notAfter: new Date(spec.notAfterMs) }),
     subjectPublicKeyInfo: publicKeyInfoOf(publicKey),
     extensions: new x509.Extensions([...usagesOf(spec), ...keyIdsOf(publicKey, issuer)]),
   })
@@ -93,7 +93,11 @@ function usagesOf({ leaf }: CertificateSpec): x509.Extension[] {
   )
   return [
     extension(x509.id_ce_keyUsage, true, new x509.KeyUsage(digitalSignature | keyEncipherment)),
-    extension(x509.id_ce_extKeyUsage, false, new x509.ExtendedKeyUsage(leaf.purposes.map((end) => PURPOSES[end]))),
+    extension(
+      x509.id_ce_extKeyUsage,
+      false,
+      new x509.ExtendedKeyUsage(leaf.purposes.map((purpose) => PURPOSES[purpose])),
+    ),
     extension(x509.id_ce_basicConstraints, true, new x509.BasicConstraints({ cA: false })),
     extension(x509.id_ce_subjectAltName, false, new x509.SubjectAlternativeName(names)),
   ]

@@ -5,7 +5,7 @@
 import { join, resolve } from 'node:path'
 import type { Log } from '../../platform/logger.ts'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
-import { openPeerUrls, PEER_PORT_ADVICE } from './protection.ts'
+import { PEER_PORT_ADVICE, unprotectedPeerUrls } from './security-checks.ts'
 import { canServe, isConfigured, TlsError, type TlsRole } from './settings.ts'
 import type { TlsSide } from './tls-side.ts'
 
@@ -24,11 +24,11 @@ export interface MemberTls {
  */
 export async function openTls(config: Config, log: Log): Promise<MemberTls> {
   // Authentication may be enabled while the member runs, so this is logged in either case.
-  const open = openPeerUrls(config)
-  if (open.length > 0) {
+  const unprotectedUrls = unprotectedPeerUrls(config)
+  if (unprotectedUrls.length > 0) {
     log.warn(
       {},
-      `the peer port is open to the network without certificates (${open.join(', ')}): any client that reaches it can act as a member and remove ` +
+      `the peer port is open to the network without certificates (${unprotectedUrls.join(', ')}): any client that reaches it can act as a member and remove ` +
         `a stopped one, even if authentication is enabled. ${PEER_PORT_ADVICE}, or let a firewall admit only members and list the URLs in --allow-insecure-urls`,
     )
   }
@@ -62,14 +62,14 @@ async function openSide(
   { dataDir, advertiseClientUrls, initialAdvertisePeerUrls }: Config,
   log: Log,
 ): Promise<TlsSide | undefined> {
-  const secure = urls.find(({ protocol }) => protocol === 'https')
-  if (secure !== undefined && !canServe(settings)) {
+  const httpsUrl = urls.find(({ protocol }) => protocol === 'https')
+  if (httpsUrl !== undefined && !canServe(settings)) {
     throw new TlsError(
       'MUSTER_TLS_SETTINGS',
-      `cannot listen on TLS for ${secure.href}: KeyFile and CertFile are not presented`,
+      `cannot listen on TLS for ${httpsUrl.href}: KeyFile and CertFile are not presented`,
     )
   }
-  if (!isConfigured(settings) || (role === 'client' && secure === undefined)) return undefined
+  if (!isConfigured(settings) || (role === 'client' && httpsUrl === undefined)) return undefined
   // Imported lazily, which makes a start without TLS faster.
   const { TlsSide } = await import('./tls-side.ts')
   const advertised = role === 'client' ? advertiseClientUrls : initialAdvertisePeerUrls
@@ -79,6 +79,6 @@ async function openSide(
     log,
     selfSignedFolder: join(resolve(dataDir), 'fixtures', role),
     hosts: urls.map(({ host }) => host),
-    advertised: advertised.filter(({ protocol }) => protocol === 'https').map(({ host }) => host),
+    advertisedHosts: advertised.filter(({ protocol }) => protocol === 'https').map(({ host }) => host),
   })
 }

@@ -1,4 +1,4 @@
-/** Applies `peers.json` in a member's folder, which rejects some otherwise valid certificates on the peer port. */
+/** Applies `peers.json` in a member's folder from `muster init`. That file rejects some otherwise valid certificates on the peer port. */
 import { X509Certificate } from 'node:crypto'
 import type { PeerRules } from '../config/member-folder.ts'
 import { isSignedBy } from './chain.ts'
@@ -12,12 +12,12 @@ export type PeerCheck = (certificate: X509Certificate) => string | undefined
  * @throws Error if the rules are malformed.
  */
 export function peerCheckOf({ revoked, issuers }: PeerRules): PeerCheck {
-  const limits = new Map(Object.entries(revoked).map(([name, time]) => [`CN=${name}`, Date.parse(time)]))
-  if ([...limits.values()].some(Number.isNaN)) throw new RangeError('a time is malformed')
+  const revokedUntilMs = new Map(Object.entries(revoked).map(([name, time]) => [`CN=${name}`, Date.parse(time)]))
+  if ([...revokedUntilMs.values()].some(Number.isNaN)) throw new RangeError('a time is malformed')
   const signers = issuers?.map((pem) => new X509Certificate(pem))
   return (certificate) => {
-    const limitMs = limits.get(certificate.subject)
-    if (limitMs !== undefined && certificate.validFromDate.getTime() <= limitMs)
+    const cutoffMs = revokedUntilMs.get(certificate.subject)
+    if (cutoffMs !== undefined && certificate.validFromDate.getTime() <= cutoffMs)
       return `it belongs to a removed member (${certificate.subject})`
     const isForeign = signers?.every((signer) => !isSignedBy(certificate, signer))
     return isForeign === true ? 'another CA below the same root has signed it' : undefined

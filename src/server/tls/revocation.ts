@@ -18,7 +18,7 @@ const CACHED_CAS_MAX = 64
 interface DerElement {
   readonly tag: number
   /** Including tag and length. */
-  readonly whole: Buffer
+  readonly encoded: Buffer
   readonly content: Buffer
 }
 
@@ -129,7 +129,7 @@ function parseCrl(der: Buffer): Crl {
   const revoked = parts.slice(parts.indexOf(until ?? from) + 1).find(({ tag }) => tag === SEQUENCE)
   let serials: ReadonlySet<string> | undefined
   return {
-    signed: (signed as DerElement).whole,
+    signed: (signed as DerElement).encoded,
     // The first byte of a bit string is the number of unused bits, which is 0 here.
     signature: signature.content.subarray(1),
     fromMs: timeOf(from),
@@ -160,12 +160,12 @@ function timeOf({ tag, content }: DerElement): number {
 function elementsOf(bytes: Buffer, first?: number): readonly [DerElement, ...DerElement[]] {
   const found: DerElement[] = []
   for (let at = 0; at < bytes.length; ) {
-    const short = bytes.readUInt8(at + 1)
-    const more = short < 0x80 ? 0 : short - 0x80
-    const begin = at + 2 + more
-    const end = begin + (more === 0 ? short : bytes.readUIntBE(at + 2, more))
+    const lengthByte = bytes.readUInt8(at + 1)
+    const extraLengthBytes = lengthByte < 0x80 ? 0 : lengthByte - 0x80
+    const begin = at + 2 + extraLengthBytes
+    const end = begin + (extraLengthBytes === 0 ? lengthByte : bytes.readUIntBE(at + 2, extraLengthBytes))
     if (end > bytes.length) throw new Error('it ends too early')
-    found.push({ tag: bytes.readUInt8(at), whole: bytes.subarray(at, end), content: bytes.subarray(begin, end) })
+    found.push({ tag: bytes.readUInt8(at), encoded: bytes.subarray(at, end), content: bytes.subarray(begin, end) })
     at = end
   }
   if (found.length === 0 || (first !== undefined && found[0]?.tag !== first))

@@ -7,12 +7,12 @@ import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
-import { whyNotAllowed } from './allowed.ts'
+import { certificateRejectionReason } from './allowed-names.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { detectTls, waitForClientHello } from './client-hello.ts'
-import { HANDSHAKE_TIMED_OUT, reasonOf, verifyErrorReason } from './handshake-errors.ts'
+import { HANDSHAKE_TIMED_OUT, handshakeFailureReason, verifyErrorReason } from './handshake-errors.ts'
 import { HandshakeLog } from './handshake-log.ts'
-import { type ClientLoad, HandshakeQueue } from './handshake-queue.ts'
+import { HandshakeQueue, type OverloadSignals } from './handshake-queue.ts'
 import { requiresCertificate, type TlsLimits, type TlsRole } from './settings.ts'
 
 export interface SecureServerOptions {
@@ -25,7 +25,7 @@ export interface SecureServerOptions {
   readonly http: ServerOptions
   /** Whether plain HTTP is served on the same port too. */
   readonly alsoPlain?: boolean
-  readonly load?: ClientLoad | undefined
+  readonly overload?: OverloadSignals | undefined
 }
 
 /** Serves HTTP/1.1 over TLS 1.2 and later. A member has one for each https URL at which it listens. */
@@ -35,16 +35,16 @@ export class SecureServer extends Server {
   readonly #limits: TlsLimits
   readonly #log: HandshakeLog
   /** The handshakes in progress, oldest first, keyed by remote address and port. */
-  readonly #pending = new Map<string, Socket>()
+  readonly #pendingHandshakes = new Map<string, Socket>()
   /** Connections that have not sent their first byte, so their protocol is not known yet. */
-  readonly #undetected = new Set<Socket>()
+  readonly #awaitingFirstByte = new Set<Socket>()
   /** Node.js gets a connection only once its ClientHello has arrived, so the expensive step happens when it leaves the queue. */
   readonly #queue: HandshakeQueue
   /** Node.js's own `connection` listeners, which start the handshake. */
   readonly #nodeConnectionListeners: readonly ((socket: Socket) => void)[]
 
   constructor(
-    { role, settings, files, log, limits, http, alsoPlain = false, load }: SecureServerOptions,
+    { role, settings, files, log, limits, http, alsoPlain = false, overload }: SecureServerOptions,
     listener: ServerListener,
   ) {
     super(
@@ -60,7 +60,7 @@ export class SecureServer extends Server {
       listener,
     )
     this.#settings = settings
-    this.#queue = new HandshakeQueue(load)
+    this.#queue = new HandshakeQueue(overload)
     this.#files = files
     this.#limits = limits
     this.#log = new HandshakeLog(log, role, () => performance.now(), limits)
@@ -84,7 +84,7 @@ export class SecureServer extends Server {
 
   /** Also closes connections that are still in their handshake or have sent nothing, since they will never carry a request. */
   override close(done?: (error?: Error) => void): this {
-    for (const socket of [...this.#pending.values(), ...this.#undetected]) socket.destroy()
+    for (const socket of [...this.#pendingHandshakes.values(), ...this.#awaitingFirstByte]) socket.destroy()
     return super.close(done)
   }
 
@@ -99,18 +99,18 @@ export class SecureServer extends Server {
     }, this.headersTimeout).unref()
     const stopTracking = (): void => {
       clearTimeout(timeout)
-      this.#undetected.delete(socket)
+      this.#awaitingFirstByte.delete(socket)
     }
-    const hangUp = (): void => void socket.destroy()
-    this.#undetected.add(socket)
+    const destroySocket = (): void => void socket.destroy()
+    this.#awaitingFirstByte.add(socket)
     socket.on('close', stopTracking)
     socket.on('error', ignore)
-    socket.on('end', hangUp)
+    socket.on('end', destroySocket)
     detectTls(socket, (isTls) => {
       stopTracking()
       socket.off('close', stopTracking)
       socket.off('error', ignore)
-      socket.off('end', hangUp)
+      socket.off('end', destroySocket)
       // `secureConnection` hands a socket to the HTTP parser, whether or not there was a handshake.
       if (isTls) this.#accept(socket)
       else this.emit('secureConnection', socket)
@@ -119,25 +119,25 @@ export class SecureServer extends Server {
 
   #accept(socket: Socket): void {
     const key = addressOf(socket)
-    if (this.#pending.size >= this.#limits.handshakesMax) this.#closeOldest()
-    this.#pending.set(key, socket)
+    if (this.#pendingHandshakes.size >= this.#limits.handshakesMax) this.#closeOldest()
+    this.#pendingHandshakes.set(key, socket)
     const timeout = setTimeout(() => {
       this.#log.logFailure(socket.remoteAddress ?? 'unknown', HANDSHAKE_TIMED_OUT)
       socket.destroy()
     }, this.#limits.handshakeMsMax).unref()
     socket.on('close', () => {
       clearTimeout(timeout)
-      if (this.#pending.get(key) === socket) this.#pending.delete(key)
+      if (this.#pendingHandshakes.get(key) === socket) this.#pendingHandshakes.delete(key)
     })
     // Until Node.js's TLS layer takes over, this socket has no other error listener. Cleanup happens on `close`.
     socket.on('error', () => {})
-    const hangUp = (): void => void socket.destroy()
-    socket.on('end', hangUp)
+    const destroySocket = (): void => void socket.destroy()
+    socket.on('end', destroySocket)
     waitForClientHello(socket, (putBack) => {
       const dequeue = this.#queue.add(() => {
         if (socket.destroyed) return
         clearTimeout(timeout)
-        socket.off('end', hangUp).off('close', dequeue)
+        socket.off('end', destroySocket).off('close', dequeue)
         putBack()
         for (const nodeListener of this.#nodeConnectionListeners) nodeListener.call(this, socket)
       })
@@ -147,8 +147,8 @@ export class SecureServer extends Server {
 
   /** Handshakes take milliseconds, so the oldest belongs to a client that does not intend to finish. */
   #closeOldest(): void {
-    for (const [key, socket] of this.#pending) {
-      this.#pending.delete(key)
+    for (const [key, socket] of this.#pendingHandshakes) {
+      this.#pendingHandshakes.delete(key)
       this.#log.logFailure(socket.remoteAddress ?? 'unknown', `${this.#limits.handshakesMax} handshakes are under way`)
       socket.destroy()
       return
@@ -156,10 +156,14 @@ export class SecureServer extends Server {
   }
 
   #onHandshakeComplete(socket: TLSSocket): void {
-    this.#pending.delete(addressOf(socket))
+    this.#pendingHandshakes.delete(addressOf(socket))
     if (!requiresCertificate(this.#settings)) return
     const revoked = this.#files.material.revocations?.check(socket.getPeerCertificate(true), Date.now())
-    const notAllowed = whyNotAllowed(this.#settings, socket.getPeerCertificate(), this.#files.material.peerCheck)
+    const notAllowed = certificateRejectionReason(
+      this.#settings,
+      socket.getPeerCertificate(),
+      this.#files.material.peerCheck,
+    )
     if (revoked === undefined && notAllowed === undefined) return
     const reason = revoked === undefined ? `its certificate is not allowed: ${notAllowed}` : verifyErrorReason(revoked)
     this.#log.logFailure(socket.remoteAddress ?? 'unknown', reason)
@@ -169,7 +173,7 @@ export class SecureServer extends Server {
   /** Plain HTTP and garbage are closed without a response, as in etcd. Node.js has already sent any TLS alert. */
   #onHandshakeFailed(error: Error, socket: TLSSocket): void {
     const verifyError = socket.authorizationError as unknown
-    const reason = typeof verifyError === 'string' ? verifyErrorReason(verifyError) : reasonOf(error)
+    const reason = typeof verifyError === 'string' ? verifyErrorReason(verifyError) : handshakeFailureReason(error)
     // A disconnect during the handshake is not logged, since port scans and health checks do that constantly.
     if (reason !== undefined) this.#log.logFailure(remoteOf(socket), reason)
     socket.destroy()

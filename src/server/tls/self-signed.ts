@@ -10,7 +10,7 @@ import { access, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../platform/replace-file.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
-import { issue } from './issue.ts'
+import { issueCertificate } from './issue.ts'
 
 const DAY_MS = 86_400_000
 const VALID_DAYS = 365
@@ -36,11 +36,11 @@ export async function ensureSelfSignedPair(
   const files: PairFiles = { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') }
   if (await isUsable(files, nowMs)) return files
   await mkdir(folder, { recursive: true, mode: 0o700 })
-  const { cert, key } = await issue({
+  const { cert, key } = await issueCertificate({
     curve: 'P-521',
     subject: ['organization', 'etcd'],
-    fromMs: nowMs,
-    toMs: nowMs + VALID_DAYS * DAY_MS,
+    notBeforeMs: nowMs,
+    notAfterMs: nowMs + VALID_DAYS * DAY_MS,
     leaf: { purposes: ['server', 'client'], hosts: withLocalhost(hosts) },
   })
   // Write the key first. A certificate without its key would be mistaken for a damaged pair.

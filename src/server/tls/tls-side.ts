@@ -9,11 +9,11 @@ import { type ConnectionOptions, checkServerIdentity, createSecureContext } from
 import type { Log } from '../../platform/logger.ts'
 import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
-import { whyNotAllowed } from './allowed.ts'
+import { certificateRejectionReason } from './allowed-names.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { type Expiry, expiryOf, isAmong } from './chain.ts'
-import { reasonOf, verifyErrorReason } from './handshake-errors.ts'
-import type { ClientLoad } from './handshake-queue.ts'
+import { handshakeFailureReason, verifyErrorReason } from './handshake-errors.ts'
+import type { OverloadSignals } from './handshake-queue.ts'
 import { SecureServer } from './secure-server.ts'
 import { checkSettings, isConfigured, TLS_LIMITS, type TlsLimits, type TlsRole, usesSelfSigned } from './settings.ts'
 
@@ -26,7 +26,7 @@ export interface TlsSideOptions {
   /** The hosts of the listen URLs, which a self-signed certificate covers. */
   readonly hosts: readonly string[]
   /** Hosts of the https URLs that the member advertises. */
-  readonly advertised?: readonly string[]
+  readonly advertisedHosts?: readonly string[]
   readonly limits?: Partial<TlsLimits>
   /** Wall clock, milliseconds. */
   readonly nowMs?: () => number
@@ -62,16 +62,20 @@ export class TlsSide {
    * @throws TlsError with one sentence for the user, naming the file and the reason.
    */
   static async open(options: TlsSideOptions): Promise<TlsSide | undefined> {
-    const { role, settings: given, log, selfSignedFolder, hosts, advertised } = options
+    const { role, settings: configured, log, selfSignedFolder, hosts, advertisedHosts } = options
     const nowMs = options.nowMs ?? Date.now
-    checkSettings(role, given)
-    if (!isConfigured(given)) return undefined
-    if (!usesSelfSigned(given)) {
-      return new TlsSide(options, given, await CertificateFiles.open({ role, settings: given, log, nowMs, advertised }))
+    checkSettings(role, configured)
+    if (!isConfigured(configured)) return undefined
+    if (!usesSelfSigned(configured)) {
+      return new TlsSide(
+        options,
+        configured,
+        await CertificateFiles.open({ role, settings: configured, log, nowMs, advertisedHosts }),
+      )
     }
     // Imported lazily, since its ASN.1 library accounts for half of the load time of the TLS code.
     const { ensureSelfSignedPair } = await import('./self-signed.ts')
-    const settings = { ...given, ...(await ensureSelfSignedPair(selfSignedFolder, hosts, nowMs())) }
+    const settings = { ...configured, ...(await ensureSelfSignedPair(selfSignedFolder, hosts, nowMs())) }
     const renew = async (): Promise<void> => {
       if ((files.material.leaf?.validToDate.getTime() ?? 0) <= nowMs())
         await ensureSelfSignedPair(selfSignedFolder, hosts, nowMs())
@@ -95,13 +99,13 @@ export class TlsSide {
   }
 
   /**
-   * The CAs loaded from the member's folder. `muster init --replace-ca` takes its next step only when all members have loaded the files of
-   * the previous one.
+   * The CAs loaded from the member's folder, which `muster init` wrote. `muster init --replace-ca` takes its next step only when all
+   * members have loaded the files of the previous one.
    */
-  get folderCas(): readonly { readonly sha256: string; readonly isInUse: boolean }[] {
-    const { anchors, chain } = this.#files.material
+  get memberFolderCas(): readonly { readonly sha256: string; readonly isInUse: boolean }[] {
+    const { trustAnchors, chain } = this.#files.material
     if (this.#settings.folder === undefined) return []
-    return anchors.map((ca) => ({ sha256: ca.fingerprint256, isInUse: isAmong(ca, chain) }))
+    return trustAnchors.map((ca) => ({ sha256: ca.fingerprint256, isInUse: isAmong(ca, chain) }))
   }
 
   /**
@@ -112,11 +116,11 @@ export class TlsSide {
     http: ServerOptions,
     listener: RequestListener,
     alsoPlain = false,
-    load?: ClientLoad,
+    overload?: OverloadSignals,
   ): Server => {
     const { role, log } = this.#options
     const options = { role, settings: this.#settings, files: this.#files, log, limits: this.#limits, http, alsoPlain }
-    return new SecureServer({ ...options, load }, listener)
+    return new SecureServer({ ...options, overload }, listener)
   }
 
   /**
@@ -129,8 +133,8 @@ export class TlsSide {
   }
 
   /** Why a connection made with `connectOptions` failed, when TLS is the reason. */
-  explain(error: Error): string | undefined {
-    return reasonOf(error)
+  describeTlsError(error: Error): string | undefined {
+    return handshakeFailureReason(error)
   }
 
   /** Checks the files now, without waiting for the next poll. */
@@ -161,7 +165,7 @@ export class TlsSide {
       secureContext,
       checkServerIdentity: (host, certificate) =>
         checkServerIdentity(host, certificate) ??
-        notAllowedError(whyNotAllowed(settings, certificate, peerCheck)) ??
+        notAllowedError(certificateRejectionReason(settings, certificate, peerCheck)) ??
         revocationError(revocations?.check(certificate, Date.now())),
     }
   }

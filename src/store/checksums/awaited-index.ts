@@ -9,17 +9,17 @@ export class AwaitedIndex {
   #awaited: { readonly index: number; readonly reached: OnIndexReached } | undefined
 
   /** @returns A function that cancels the wait. */
-  wait(index: number, reached: OnIndexReached, appliedIndex: number): () => void {
-    const awaited = { index, reached }
+  wait(index: number, onReached: OnIndexReached, appliedIndex: number): () => void {
+    const awaited = { index, reached: onReached }
     this.#awaited?.reached(false)
     this.#awaited = awaited
-    this.applied(appliedIndex)
+    this.onApplied(appliedIndex)
     return () => {
       if (this.#awaited === awaited) this.#awaited = undefined
     }
   }
 
-  applied(appliedIndex: number): void {
+  onApplied(appliedIndex: number): void {
     const awaited = this.#awaited
     if (awaited === undefined || awaited.index > appliedIndex) return
     this.#awaited = undefined

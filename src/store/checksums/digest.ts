@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { Keyspace } from '../tree/keyspace.ts'
-import { compareUtf8, type DirectoryListing, takeListing } from '../tree/listing.ts'
+import { captureListing, compareUtf8, type DirectoryListing } from '../tree/listing.ts'
 import type { Node } from '../tree/node.ts'
 import { RESERVED_ROOT, ROOT } from '../tree/path.ts'
 import type { ChecksumSamples } from './checksum-samples.ts'
@@ -23,7 +23,7 @@ interface CapturedSubtree {
   readonly listing: DirectoryListing
 }
 
-/** Digests both subtrees, names in order, with the store index and the replicated clock. Hex. */
+/** Returns the hex digest of the user keys and the reserved subtree, in key order, together with the store index and the replicated clock. */
 export function digestTree(tree: Keyspace, clockMs: number): string {
   const steps = digestSteps(tree, clockMs)
   for (;;) {
@@ -40,7 +40,7 @@ export function digestTree(tree: Keyspace, clockMs: number): string {
 export function digestSteps(tree: Keyspace, clockMs: number, samples?: ChecksumSamples): Generator<void, string, void> {
   const subtrees = [ROOT, RESERVED_ROOT].map((path) => {
     const root = tree.find(path) as Node
-    return { root, listing: takeListing(root, { recursive: true, hidden: true }) }
+    return { root, listing: captureListing(root, { recursive: true, hidden: true }) }
   })
   return digestSubtrees(`${tree.storeIndex} ${clockMs}\n`, subtrees, samples)
 }
@@ -64,16 +64,16 @@ function* digestSubtrees(
         continue
       }
       text += serializeNode(node)
-      const below = level.listing.below?.get(node)
-      if (below !== undefined) levels.push({ listing: below, next: yield* inOrder(below.nodes) })
+      const subdirectory = level.listing.subdirectories?.get(node)
+      if (subdirectory !== undefined) levels.push({ listing: subdirectory, next: yield* inOrder(subdirectory.nodes) })
       nodes += 1
-      const isLong = chars + text.length >= CHARS_PER_STEP
-      if (!isLong && nodes % Math.min(samples?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
+      const isTextFull = chars + text.length >= CHARS_PER_STEP
+      if (!isTextFull && nodes % Math.min(samples?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
       hash.update(text)
       samples?.add(text, nodes, node.key)
       chars += text.length
       text = ''
-      if (!isLong && nodes % NODES_PER_STEP !== 0) continue
+      if (!isTextFull && nodes % NODES_PER_STEP !== 0) continue
       chars = 0
       yield
     }
@@ -124,6 +124,6 @@ function merge(left: NodeSource, right: NodeSource): NodeSource {
 
 function serializeNode(node: Node): string {
   const { key, value, dir, createdIndex, modifiedIndex, deadlineMs, expirationMs } = node
-  const due = deadlineMs === 0 ? [] : [deadlineMs, expirationMs]
-  return `${JSON.stringify([key, dir, value, createdIndex, modifiedIndex, ...due])}\n`
+  const expiry = deadlineMs === 0 ? [] : [deadlineMs, expirationMs]
+  return `${JSON.stringify([key, dir, value, createdIndex, modifiedIndex, ...expiry])}\n`
 }

@@ -1,8 +1,9 @@
 /**
  * An incrementally updated count and checksum of a state's nodes, for verifying that a copy is intact.
  *
- * The sum covers the version of each node, so it detects a row that is missing, outdated or resurrected. Keys and values are covered by
- * each row's own checksum instead, so the cost of a write does not depend on the length of its value.
+ * The sum covers the version of each node (its indexes and deadline), so it detects a stored node that is missing, outdated or should have
+ * been deleted. Keys and values are covered by each stored row's own checksum instead, so the cost of a write does not depend on the length
+ * of its value.
  */
 import type { Node } from '../tree/node.ts'
 

@@ -1,8 +1,9 @@
 /**
  * Encodes and decodes commands for the log. The fields of each kind are in `command-table.ts`.
  *
- * The layout is `<version u8> <code u8> <fields…>`. Version 2 adds the time and author after the fields. Versions 3 and 4 are 1 and 2 with
- * a fence at the end, or one for each renewal. A new code needs no new version.
+ * The layout is `<version u8> <code u8> <fields…>`. Version 2 adds the time and author (`by`) after the fields. Versions 3 and 4 are 1 and
+ * 2 with a fence at the end, or one for each renewal. A fence names the auth records that authorized the write (`fence.ts`). A new code
+ * needs no new version.
  *
  * A command that this release does not know must end the process, because skipping it would make this member diverge (`feature-level.ts`).
  */
@@ -10,7 +11,7 @@
 import { ByteReader, ByteWriter } from '../bytes.ts'
 import { StoreError } from '../errors.ts'
 import type { Command, Fence } from './command.ts'
-import { ANY_COMMAND, COMMANDS, isFenced } from './command-table.ts'
+import { ANY_COMMAND, COMMANDS, usesFence } from './command-table.ts'
 import { FeatureLevel } from './feature-level.ts'
 import { readFence, writeFence } from './fence.ts'
 
@@ -27,14 +28,14 @@ const writer = new ByteWriter()
 export function encodeCommand(command: Command, level: number = FeatureLevel.first): Uint8Array {
   // Discard the partial output of an earlier call that threw.
   if (writer.length > 0) writer.finish()
-  const { by } = command
-  const hasFence = level >= FeatureLevel.fences && isFenced(command)
-  if (hasFence) writer.u8(by === undefined ? Version.withFence : Version.withBoth)
-  else writer.u8(by === undefined ? Version.plain : Version.withAuthorship)
+  const { by: authorship } = command
+  const hasFence = level >= FeatureLevel.fences && usesFence(command)
+  if (hasFence) writer.u8(authorship === undefined ? Version.withFence : Version.withBoth)
+  else writer.u8(authorship === undefined ? Version.plain : Version.withAuthorship)
   ANY_COMMAND.write(writer, command)
-  if (by !== undefined) {
-    writer.f64(by.timeMs)
-    writer.string(by.author)
+  if (authorship !== undefined) {
+    writer.f64(authorship.timeMs)
+    writer.string(authorship.author)
   }
   if (hasFence) for (const { fence } of fencedPartsOf(command)) writeFence(writer, fence)
   return writer.finish()

@@ -33,8 +33,8 @@ interface CommandSpec<K extends Command['kind']> {
   readonly encoding: Encoding<K>
   readonly growth: Growth<CommandOf<K>>
   /**
-   * Exempt from fences (`fence.ts`), because no client sends it or it has a stricter condition of its own. Never change this for a released
-   * kind.
+   * The command carries no fence, the check that its authorization is still valid (`fence.ts`), because no client sends it or it has a
+   * stricter condition of its own. Never change this for a released kind.
    */
   readonly isUnfenced?: true
 }
@@ -83,7 +83,7 @@ export const COMMANDS: { readonly [K in Command['kind']]: CommandSpec<K> } = {
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))
 
-export function isFenced(command: Command): boolean {
+export function usesFence(command: Command): boolean {
   return specOf(command).isUnfenced !== true
 }
 

@@ -4,12 +4,9 @@
  * A new command needs a variant here, a case in `state-machine.ts` and a row in `command-table.ts`.
  */
 
-/**
- * A time to live as the receiving member understood it.
- * `ms` may be 0 or negative: such a node is due at once.
- */
+/** A time to live, as computed by the member that received the request. `ms` may be 0 or negative, and then the node expires at once. */
 export interface Ttl {
-  /** Added to the replicated clock when the command is applied. Whole milliseconds. */
+  /** Added to the replicated clock (the cluster's time, by which keys expire) when the command is applied. Whole milliseconds. */
   readonly ms: number
   /** Wall time of expiry shown to clients, milliseconds since 1970, fixed by the member that received the request. */
   readonly expirationMs: number
@@ -79,14 +76,14 @@ export interface CompareAndDeleteCommand {
 }
 
 /**
- * Most nodes that one expire command removes; the rest stays due, and the next command takes it. Bounds what applying
- * one entry costs. All members must agree on it: another number needs another command code.
+ * The most nodes that one expire command removes, which bounds the cost of applying one entry. The next command removes the rest. All
+ * members must agree on this number, so changing it needs a new command code.
  */
 export const EXPIRED_COUNT_MAX = 1000
 
 /**
- * Removes the keys whose deadline is not after the stamp of the entry that holds this command, soonest first, at most
- * `EXPIRED_COUNT_MAX`. Changes nothing when that entry's term is not `term`: a deposed leader expires nothing.
+ * Removes the keys whose deadline is not after the timestamp of the entry that holds this command, soonest first, at most
+ * `EXPIRED_COUNT_MAX`. Changes nothing if that entry's term is not `term`, so a deposed leader expires nothing.
  */
 export interface ExpireCommand {
   readonly kind: 'expire'
@@ -108,7 +105,7 @@ export interface RemoveMemberCommand {
   readonly id: string
 }
 
-/** Most puts that one auth command may hold: enabling needs two. */
+/** The most puts that one auth command may hold. Enabling authentication needs two. */
 export const AUTH_PUTS_MAX = 8
 
 /** One record of the auth subtree: `users/NAME`, `roles/NAME`, `tokens/ID` or `enabled`. An undefined value deletes it. */
@@ -194,13 +191,13 @@ export interface TransactionCommand {
   readonly note: string
 }
 
-/** The state of access that a write was authorized by. `fence.ts` checks it when the write is applied. */
+/** The users, roles and tokens that authorized a write. The write is rejected if they have changed when it is applied (`fence.ts`). */
 export interface Fence {
   /** Store index of the last change of users, roles or tokens that the authorizing member had applied. */
   readonly authIndex: number
   /**
-   * JSON of a list of `AuthKey`, whose records all existed at `authIndex`. The auth flag is implied.
-   * It stays text because it is needed only after a change of access, and one string is cheaper to decode than several.
+   * JSON of a list of `AuthKey`, whose records all existed at `authIndex`. The auth flag is implied. It stays text because it is needed
+   * only after an auth change, and one string is cheaper to decode than several.
    */
   readonly keysJson: string
 }
@@ -224,7 +221,7 @@ export interface RenewCommand {
 
 /** The time and author of a command, as recorded by the member that received it. */
 export interface Authorship {
-  /** Wall time, milliseconds since 1970. Shown to people, never used to decide. */
+  /** Wall time, milliseconds since 1970. It is only shown to users, and no decision depends on it. */
   readonly timeMs: number
   /** Empty if the cluster itself made the change. */
   readonly author: string

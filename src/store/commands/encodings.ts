@@ -124,7 +124,7 @@ export const RENEW: Encoding<'renew'> = {
       const ttl = { ms: reader.f64(), expirationMs: reader.f64() }
       const paths: string[] = []
       for (let left = reader.u32(); left > 0; left -= 1) paths.push(reader.string())
-      // The codec fills in the fence. A field that exists already is cheaper to set.
+      // `command-codec.ts` decodes the fence (the authorization check) later. Setting a field that already exists is cheaper.
       renewals.push({ ttl, paths, fence: undefined })
     }
     return { kind: 'renew', renewals }

@@ -14,9 +14,9 @@ export const FeatureLevel = {
   first: 1,
   /** Transactions, and the time and author of a write. A directory records the index at which a child was removed. */
   transactions: 2,
-  /** Tokens, many changes of users and roles at once, purges, and shared renewals. */
+  /** Tokens, many changes of users and roles at once, purging a key's history, and renewing many TTLs in one entry. */
   access: 3,
-  /** Writes carry a fence (`fence.ts`). */
+  /** Writes carry a fence, which rejects them if their authorization has changed (`fence.ts`). */
   fences: 4,
 } as const
 

@@ -7,20 +7,20 @@
 import type { ByteReader, ByteWriter } from '../bytes.ts'
 import type { AuthKey, AuthTable } from '../tree/auth-table.ts'
 import type { Command, Fence } from './command.ts'
-import { isFenced } from './command-table.ts'
+import { usesFence } from './command-table.ts'
 import { FeatureLevel } from './feature-level.ts'
 
 /** The fence of a write that no client requested, such as a member's own housekeeping. It always passes. */
-export const UNCONDITIONAL: Fence = { authIndex: Number.POSITIVE_INFINITY, keysJson: '[]' }
+export const UNCONDITIONAL_FENCE: Fence = { authIndex: Number.POSITIVE_INFINITY, keysJson: '[]' }
 
 interface FencedState {
   readonly level: number
-  readonly auth: Pick<AuthTable, 'enabled' | 'index' | 'writtenAt'>
+  readonly auth: Pick<AuthTable, 'enabled' | 'index' | 'modifiedIndexOf'>
 }
 
 /** Whether a command is rejected as a whole. A `renew` command never is, because each of its renewals has its own fence. */
-export function isFencedOff(state: FencedState, command: Command): boolean {
-  return !passesFence(state, command.fence) && command.kind !== 'renew' && isFenced(command)
+export function isRejectedByFence(state: FencedState, command: Command): boolean {
+  return !passesFence(state, command.fence) && command.kind !== 'renew' && usesFence(command)
 }
 
 /**
@@ -33,13 +33,13 @@ export function passesFence({ level, auth }: FencedState, fence: Fence | undefin
   const { authIndex, keysJson } = fence
   if (authIndex >= auth.index) return true
   const isUnchanged = (key: AuthKey): boolean => {
-    const writtenAt = auth.writtenAt(key)
+    const writtenAt = auth.modifiedIndexOf(key)
     return writtenAt !== undefined && writtenAt <= authIndex
   }
   return isUnchanged('enabled') && (JSON.parse(keysJson) as AuthKey[]).every(isUnchanged)
 }
 
-export function writeFence(writer: ByteWriter, { authIndex, keysJson }: Fence = UNCONDITIONAL): void {
+export function writeFence(writer: ByteWriter, { authIndex, keysJson }: Fence = UNCONDITIONAL_FENCE): void {
   writer.f64(authIndex)
   writer.string(keysJson)
 }

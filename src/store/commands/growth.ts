@@ -50,7 +50,7 @@ export const TRANSACTION_GROWTH: Growth<TransactionCommand> = {
 
 /** A path as the earlier changes of a transaction have left it. */
 interface PathState {
-  readonly below: Map<string, PathState>
+  readonly children: Map<string, PathState>
   /** An earlier change may have deleted or replaced the tree's node at this path. */
   isReplaced: boolean
   /** This path was already counted as a new directory. */
@@ -63,29 +63,29 @@ function bytesAddedByTransaction({ changes }: TransactionCommand, tree: Pick<Key
   let bytes = 0
   for (const change of changes) {
     const { kind, path } = change
-    const { node, blocked, rest } = tree.walk(path)
+    const { node, blockingFile, missingOffset } = tree.walk(path)
     const mayCreate = kind === 'create' || (kind === 'set' && !change.refresh)
     let state = root
     let isReplaced = false
     let end = 0
     for (const name of path.slice(1).split('/')) {
       end += 1 + name.length
-      const next = state.below.get(name) ?? newPathState()
-      state.below.set(name, next)
+      const next = state.children.get(name) ?? newPathState()
+      state.children.set(name, next)
       state = next
       isReplaced ||= state.isReplaced
-      const isMissing = isReplaced || (blocked === undefined && end > rest)
+      const isMissing = isReplaced || (blockingFile === undefined && end > missingOffset)
       if (!mayCreate || !isMissing || state.isCounted || end === path.length) continue
       bytes += directoryBytes(path.slice(0, end))
       state.isCounted = true
     }
     if (kind === 'delete' || kind === 'compareAndDelete') {
-      state.below.clear()
+      state.children.clear()
       Object.assign(state, { isReplaced: true, isCounted: false })
       continue
     }
     const isDirectory = 'dir' in change && change.dir
-    const isNew = isReplaced || (mayCreate && node === undefined && blocked === undefined)
+    const isNew = isReplaced || (mayCreate && node === undefined && blockingFile === undefined)
     bytes += isNew ? newNodeBytes(path, isDirectory, change.value) : bytesAddedByWrite(change, tree)
     state.isReplaced ||= isNew || isDirectory
     state.isCounted ||= isDirectory
@@ -94,7 +94,7 @@ function bytesAddedByTransaction({ changes }: TransactionCommand, tree: Pick<Key
 }
 
 function newPathState(): PathState {
-  return { below: new Map(), isReplaced: false, isCounted: false }
+  return { children: new Map(), isReplaced: false, isCounted: false }
 }
 
 function newNodeBytes(path: string, isDirectory: boolean, value: string): number {
@@ -117,12 +117,12 @@ function bytesAddedByWrite(command: KeyCommand, tree: Pick<Keyspace, 'walk'>): n
   // As in etcd, a refresh with `dir` turns a file into a directory.
   if (isRefresh && !isDirectory) return 0
   const path = kind === 'create' && command.inOrder ? childPath(command.path, IN_ORDER_NAME) : command.path
-  const { node, blocked, rest } = tree.walk(path)
+  const { node, blockingFile, missingOffset } = tree.walk(path)
   const mayCreate = kind === 'create' || (kind === 'set' && !isRefresh)
   if (node === undefined || path !== command.path) {
-    if (!mayCreate || blocked !== undefined) return 0
+    if (!mayCreate || blockingFile !== undefined) return 0
     let bytes = newNodeBytes(path, isDirectory, command.value)
-    for (let slash = path.indexOf('/', rest); slash !== -1; slash = path.indexOf('/', slash + 1)) {
+    for (let slash = path.indexOf('/', missingOffset); slash !== -1; slash = path.indexOf('/', slash + 1)) {
       bytes += directoryBytes(path.slice(0, slash))
     }
     return bytes

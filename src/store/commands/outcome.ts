@@ -26,9 +26,12 @@ export interface Success {
   /** For a transaction, one event for each change. */
   readonly events?: readonly Event[]
   /** For a `renew` command, the node at each of its paths afterwards, in order. Those with a TTL were renewed. */
-  readonly found?: readonly (Node | undefined)[]
-  /** For a `renew` command, the positions of the renewals that failed their fence. `found` is undefined for their paths. */
-  readonly fenced?: ReadonlySet<number>
+  readonly renewedNodes?: readonly (Node | undefined)[]
+  /**
+   * For a `renew` command, the positions of the renewals whose authorization had changed (`fence.ts`). `renewedNodes` has undefined for
+   * their paths.
+   */
+  readonly rejectedRenewals?: ReadonlySet<number>
 }
 
 export type Outcome = Success | CommandFailure

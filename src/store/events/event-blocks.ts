@@ -10,7 +10,7 @@ import { NumberQueue } from './number-queue.ts'
 
 /** A block ends with the event that reaches this size. Encoding or decoding it blocks the event loop for about a millisecond. */
 const BLOCK_BYTES = 256 * 1024
-/** A small window gets smaller blocks, or dropping one block would drop most of the window. */
+/** A small byte limit gets smaller blocks, or dropping one block would drop most of the history. */
 const BLOCKS_IN_WINDOW_MIN = 8
 
 export interface EventBlock {
@@ -49,7 +49,9 @@ export function blocksOf(
   return blocks
 }
 
-/** The blocks that are on disk, or about to be. */
+/**
+ * Tracks the blocks of the watch history that are on disk, or about to be. `clearedTo` is the index up to which events are already dropped.
+ */
 export class EventWindow {
   readonly #bytesMax: number
   readonly #lastIndexes = new NumberQueue()
@@ -90,8 +92,8 @@ export class EventWindow {
     let cleared = clearedTo
     while (this.#lastIndexes.length > 0) {
       const last = this.#lastIndexes.first()
-      const tooMuch = this.#bytes > this.#bytesMax && this.#lastIndexes.length > 1
-      if (last > cleared && !tooMuch) break
+      const isOverLimit = this.#bytes > this.#bytesMax && this.#lastIndexes.length > 1
+      if (last > cleared && !isOverLimit) break
       this.#lastIndexes.shift()
       this.#bytes -= this.#sizes.shift()
       if (last > cleared) cleared = last

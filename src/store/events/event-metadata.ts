@@ -17,8 +17,8 @@ export interface TransactionInfo {
   readonly lastIndex: number
   /** Can be less than the number of changes, because a refresh takes an index but makes no event. */
   readonly eventCount: number
-  /** Whether any of its events changes a permanent key (`event.ts`). Its events are retained or dropped together. */
-  readonly isLasting: boolean
+  /** Whether any of its events changes a key without a TTL. Its events are retained or dropped together. */
+  readonly changesPermanentKey: boolean
   readonly note: string
 }
 
@@ -89,7 +89,7 @@ export function writeEventMetadata(
     writer.f64(transaction.firstIndex)
     writer.f64(transaction.lastIndex)
     writer.u32(transaction.eventCount)
-    writer.u8(transaction.isLasting ? 1 : 0)
+    writer.u8(transaction.changesPermanentKey ? 1 : 0)
     writer.string(transaction.note)
   }
   if (removed === undefined) return
@@ -117,7 +117,7 @@ function readShared(reader: ByteReader, flags: number): EventMetadata {
   const authorship = { timeMs: reader.f64(), author: reader.string() }
   if ((flags & TRANSACTION) === 0) return authorship
   const indexes = { firstIndex: reader.f64(), lastIndex: reader.f64(), eventCount: reader.u32() }
-  return { ...authorship, transaction: { ...indexes, isLasting: reader.u8() !== 0, note: reader.string() } }
+  return { ...authorship, transaction: { ...indexes, changesPermanentKey: reader.u8() !== 0, note: reader.string() } }
 }
 
 function sharedPart(metadata: EventMetadata): EventMetadata {

@@ -47,9 +47,9 @@ export function changesPermanentKey(event: Event): boolean {
   return node.expirationMs === undefined && !isRemoval(event)
 }
 
-/** Whether the event stays in the change history for users after it has left the watch window. */
+/** Whether the event stays in the change history that users browse, after it has become too old for watchers. */
 export function isRetained(event: Event): boolean {
-  return event.metadata !== undefined && (event.metadata.transaction?.isLasting ?? changesPermanentKey(event))
+  return event.metadata !== undefined && (event.metadata.transaction?.changesPermanentKey ?? changesPermanentKey(event))
 }
 
 /** Counts the leading events whose index is at most `index`. The events must be in order, and later ones are not scanned. */

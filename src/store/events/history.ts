@@ -29,7 +29,7 @@ export class EventHistory {
     this.#memoryFrom = clearedTo + 1
   }
 
-  /** Store index of the newest event that is gone; 0: none is. The oldest usable `waitIndex` is one more. */
+  /** The store index of the newest event that was dropped, or 0 if none was. The oldest usable `waitIndex` is one more. */
   get clearedTo(): number {
     return this.#clearedTo
   }
@@ -59,7 +59,7 @@ export class EventHistory {
   addIndexes(first: number, last: number): void {
     if (last <= this.#clearedTo) return
     this.#indexes.add(Math.max(first, this.#clearedTo + 1), last)
-    this.clear(this.#indexes.keepNewest(this.#limits.eventsMax))
+    this.clearUpTo(this.#indexes.keepNewest(this.#limits.eventsMax))
   }
 
   /** Keeps an event in memory. Events come in order. */
@@ -71,13 +71,13 @@ export class EventHistory {
   }
 
   /** Records that the disk has all events up to `index`. */
-  saved(index: number): void {
+  markSaved(index: number): void {
     this.#savedTo = index
     this.#enforceLimits()
   }
 
   /** Drops all events up to `clearedTo`. */
-  clear(clearedTo: number): void {
+  clearUpTo(clearedTo: number): void {
     if (clearedTo <= this.#clearedTo) return
     this.#clearedTo = clearedTo
     this.#indexes.dropTo(clearedTo)

@@ -6,7 +6,7 @@ import assert from 'node:assert'
 import { NumberQueue } from './number-queue.ts'
 
 export class IndexRuns {
-  /** The gaps between the runs, oldest first: where each begins, and where the next run does. */
+  /** The gaps between the runs, oldest first. Each is two numbers: the first index of the gap, and the first index of the next run. */
   readonly #gaps = new NumberQueue()
   #first = 0
   #last = 0

@@ -20,7 +20,7 @@ export class UnsavedEvents {
     this.#sizes.push(rowBytes(event))
   }
 
-  /** Returns the events since the last call. They count as unsaved until `saved` covers them. */
+  /** Returns the events since the last call. They count as unsaved until `markSaved` covers them. */
   take(): NewEvents {
     const taken = { events: this.#events, entryIndexes: this.#entryIndexes, sizes: this.#sizes }
     if (this.#events.length > 0) this.#beingSaved.push(this.#events)
@@ -30,7 +30,7 @@ export class UnsavedEvents {
     return taken
   }
 
-  saved(storeIndex: number): void {
+  markSaved(storeIndex: number): void {
     this.#beingSaved = this.#beingSaved.filter((events) => (events[0] as Event).index > storeIndex)
   }
 

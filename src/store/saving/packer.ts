@@ -1,8 +1,8 @@
 /**
- * Decides which rows stay packed (undecoded) at startup, so that the member serves sooner.
+ * Decides which stored rows stay packed (undecoded) at startup, so that the member serves sooner.
  *
- * A row may stay packed if only its directory needs to know of it: a visible file without a TTL that is not an orphan. `packed-files.ts`
- * holds the bytes, and `rebuild.ts` decodes all other rows.
+ * A row may stay packed if only its directory has to track it: a visible file without a TTL that is not an orphan (a leftover of a removed
+ * directory). `packed-files.ts` holds the bytes, and `rebuild.ts` decodes all other rows.
  */
 import type { Children } from '../tree/children.ts'
 import type { ByteCounter } from '../tree/footprint.ts'
@@ -33,13 +33,13 @@ export class Packer {
   /** The directories that have packed files. */
   readonly directories: Children<Node>[] = []
   /** The memory counter of the tree that these files belong to. */
-  readonly tally: ByteCounter = { bytes: 0 }
+  readonly memory: ByteCounter = { bytes: 0 }
   #bytesMax: number
-  #packing: PackedBuffer | undefined
+  #buffer: PackedBuffer | undefined
   /** How many more files may be packed. 0 once the byte limit is reached. */
   #filesLeft: number
   /** The directory of the last row, and the key prefix of its children. */
-  #siblings: ParentDirectory | undefined
+  #parent: ParentDirectory | undefined
   #prefix: Buffer = Buffer.alloc(0)
 
   constructor(bounds: PackingBounds) {
@@ -48,44 +48,44 @@ export class Packer {
   }
 
   /** Sizes the buffer for this many rows. A much larger buffer would only trigger garbage collection. */
-  expect(rows: number): void {
+  setExpectedRows(rows: number): void {
     this.#bytesMax = Math.min(this.#bytesMax, rows * ROW_BYTES)
   }
 
   /**
    * Packs rows starting at `from`, until one has to be decoded.
    *
-   * @param siblings The directory of the last decoded row. Only rows of the same directory are packed.
+   * @param parent The directory of the last decoded row. Only rows of the same directory are packed.
    * @returns The first row that was not packed.
    */
-  pack(rows: RowBlock, from: number, to: number, siblings: ParentDirectory): number {
-    const { directory, path } = siblings
+  pack(rows: RowBlock, from: number, to: number, parent: ParentDirectory): number {
+    const { directory, path } = parent
     // Most rows that cannot be packed fail here, before a prefix is built for their directory.
     if (this.#filesLeft === 0 || !isPermanentFile(rows, from, directory.createdIndex)) return from
-    if (siblings !== this.#siblings) {
-      this.#siblings = siblings
+    if (parent !== this.#parent) {
+      this.#parent = parent
       this.#prefix = Buffer.concat([Buffer.from([Section.nodes]), Buffer.from(`${path}/`)])
     }
-    const plainTo = endOfPlainFiles(
+    const packableTo = endOfPackableFiles(
       rows,
       from,
       Math.min(to, from + this.#filesLeft),
       this.#prefix,
       directory.createdIndex,
     )
-    if (plainTo === from) return from
+    if (packableTo === from) return from
     const children = directory.children as Children<Node>
     let packed = children.packed as PackedFiles | undefined
     if (packed === undefined) {
-      this.#packing ??= new PackedBuffer(this.#bytesMax, this.tally)
-      packed = new PackedFiles(this.#packing, `${path}/`)
+      this.#buffer ??= new PackedBuffer(this.#bytesMax, this.memory)
+      packed = new PackedFiles(this.#buffer, `${path}/`)
       children.packed = packed
       this.directories.push(children)
     }
-    const left = packed.add(rows, from, plainTo, this.#prefix.length)
-    children.raiseNewestIndex(newestIndexOf(rows, from, left))
-    this.#filesLeft = left < plainTo ? 0 : this.#filesLeft - (left - from)
-    return left
+    const packedTo = packed.add(rows, from, packableTo, this.#prefix.length)
+    children.raiseNewestIndex(newestIndexOf(rows, from, packedTo))
+    this.#filesLeft = packedTo < packableTo ? 0 : this.#filesLeft - (packedTo - from)
+    return packedTo
   }
 }
 
@@ -96,9 +96,9 @@ function newestIndexOf({ values, valueFrom }: RowBlock, from: number, to: number
 }
 
 /** The first row that has to become a node at once. */
-function endOfPlainFiles(rows: RowBlock, from: number, to: number, prefix: Buffer, createdIndexMin: number): number {
+function endOfPackableFiles(rows: RowBlock, from: number, to: number, prefix: Buffer, createdIndexMin: number): number {
   let at = from
-  while (at < to && hasPlainName(rows, at, prefix) && isPermanentFile(rows, at, createdIndexMin)) at += 1
+  while (at < to && hasPackableName(rows, at, prefix) && isPermanentFile(rows, at, createdIndexMin)) at += 1
   return at
 }
 
@@ -108,7 +108,7 @@ function isPermanentFile({ values, valueFrom, valueTo }: RowBlock, at: number, c
 }
 
 /** Whether the row's key is `prefix` and one visible name in ASCII, where bytes and characters are in the same order. */
-function hasPlainName({ keys, keyFrom, keyTo }: RowBlock, at: number, prefix: Buffer): boolean {
+function hasPackableName({ keys, keyFrom, keyTo }: RowBlock, at: number, prefix: Buffer): boolean {
   const start = keyFrom[at] as number
   const end = keyTo[at] as number
   const nameAt = start + prefix.length

@@ -1,5 +1,6 @@
 /**
- * Rebuilds a state machine from rows, and drops orphaned rows. The rows come from `disk/checkpoint/` or from snapshot.ts.
+ * Rebuilds a state machine from key-value rows, and drops orphans: rows below a directory that was removed. The rows come from
+ * `disk/checkpoint/` or from snapshot.ts.
  */
 import assert from 'node:assert'
 import type { Event } from '../events/event.ts'
@@ -29,20 +30,20 @@ export class Rebuilder {
   readonly #limits: HistoryLimits
   readonly #tree: Keyspace
   readonly #eventWindow: EventWindow
-  readonly #runs: EventRun[] = []
+  readonly #eventRuns: EventRun[] = []
   /** The newest event rows, as far as they may fit into memory. */
-  readonly #recent: { readonly value: Buffer; readonly count: number }[] = []
+  readonly #recentEventRows: { readonly value: Buffer; readonly count: number }[] = []
   #recentBytes = 0
   #recentEvents = 0
-  #marks: StateMetadata | undefined
-  #siblings: ParentDirectory | undefined
+  #stateMeta: StateMetadata | undefined
+  #lastParent: ParentDirectory | undefined
 
-  /** @param packer Without it every row becomes a node at once. */
+  /** @param packer Leaves some rows packed (undecoded) until they are accessed. Without it every row is decoded at once. */
   constructor(options: StoreOptions, packer?: Packer) {
     this.#packer = packer
     this.#options = options
     this.#limits = options.history ?? HISTORY_LIMITS_DEFAULT
-    this.#tree = new Keyspace(0, packer?.directories, packer?.tally)
+    this.#tree = new Keyspace(0, packer?.directories, packer?.memory)
     this.#eventWindow = new EventWindow(this.#limits.eventsBytesMax)
   }
 
@@ -60,77 +61,80 @@ export class Rebuilder {
   add(key: Buffer, value: Buffer): boolean {
     if (key[0] === Section.nodes) return this.addNode(decodeNode(pathOfKey(key), value))
     if (key[0] === Section.events) this.#addEvents(key, value)
-    else if (key[0] === Section.marks) this.#marks = decodeStateMetadata(value)
+    else if (key[0] === Section.stateMeta) this.#stateMeta = decodeStateMetadata(value)
     else assert.fail('a row of a state is an event, node or marks row')
     return true
   }
 
   /** Adds a decoded node. Returns false for an orphan, like `add`. */
   addNode(node: Node): boolean {
-    this.#siblings = this.#tree.restore(node, this.#siblings)
-    return this.#siblings !== undefined
+    this.#lastParent = this.#tree.restore(node, this.#lastParent)
+    return this.#lastParent !== undefined
   }
 
   /** Announces how many nodes will be added. */
-  expect(nodes: number): void {
-    this.#packer?.expect(nodes)
+  setExpectedNodes(nodes: number): void {
+    this.#packer?.setExpectedRows(nodes)
   }
 
   /** Adds the next rows for as long as they can stay packed. They may be of any section. @returns The first row that was not packed. */
   pack(rows: RowBlock, from: number, to: number): number {
-    if (this.#packer === undefined || this.#siblings === undefined) return from
-    const left = this.#packer.pack(rows, from, to, this.#siblings)
-    for (let at = from; at < left; at += 1)
+    if (this.#packer === undefined || this.#lastParent === undefined) return from
+    const packedTo = this.#packer.pack(rows, from, to, this.#lastParent)
+    for (let at = from; at < packedTo; at += 1)
       addRowToChecksum(this.#tree.checksum, rows.values, rows.valueFrom[at] as number)
-    return left
+    return packedTo
   }
 
   /** Records a block of events that stays on disk. */
   addStoredEvents(runs: readonly EventRun[], bytes: number): void {
-    for (const run of runs) this.#runs.push(run)
+    for (const run of runs) this.#eventRuns.push(run)
     this.#eventWindow.addExisting((runs[0] as EventRun)[0], (runs.at(-1) as EventRun)[1], bytes)
   }
 
   /**
    * Builds the state machine, which is empty if there were no rows. A caller that did not add metadata and events as rows passes them here.
    */
-  finish(marks = this.#marks, recent = this.#recent.flatMap(({ value }) => decodeEvents(value))): StateMachine {
+  finish(
+    stateMeta = this.#stateMeta,
+    recent = this.#recentEventRows.flatMap(({ value }) => decodeEvents(value)),
+  ): StateMachine {
     assert(
-      marks !== undefined || this.#tree.checksum.count + this.#runs.length === 0,
+      stateMeta !== undefined || this.#tree.checksum.count + this.#eventRuns.length === 0,
       'a state that has rows has marks',
     )
-    const state = { tree: this.#tree, eventWindow: this.#eventWindow, marks: marks ?? emptyStateMetadata() }
-    this.#tree.advanceTo(state.marks.storeIndex)
-    return new StateMachine(this.#options, { ...state, history: this.#makeHistory(state.marks, recent) })
+    const state = { tree: this.#tree, eventWindow: this.#eventWindow, stateMeta: stateMeta ?? emptyStateMetadata() }
+    this.#tree.advanceIndexTo(state.stateMeta.storeIndex)
+    return new StateMachine(this.#options, { ...state, history: this.#makeHistory(state.stateMeta, recent) })
   }
 
   #addEvents(key: Buffer, value: Buffer): void {
     const runs = decodeEventRuns(value)
     assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
-    // These events are retained for users, and are outside the watch window.
-    if ((runs.at(-1) as EventRun)[1] <= (this.#marks?.clearedTo ?? 0)) return
+    // These events are too old for watchers, and are kept only for the change history that users browse.
+    if ((runs.at(-1) as EventRun)[1] <= (this.#stateMeta?.clearedTo ?? 0)) return
     this.addStoredEvents(runs, value.length)
     const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
-    this.#recent.push({ value: Buffer.from(value), count })
+    this.#recentEventRows.push({ value: Buffer.from(value), count })
     this.#recentBytes += value.length
     this.#recentEvents += count
-    for (let oldest = this.#recent[0]; oldest !== undefined; oldest = this.#recent[0]) {
+    for (let oldest = this.#recentEventRows[0]; oldest !== undefined; oldest = this.#recentEventRows[0]) {
       const enough = this.#recentEvents - oldest.count >= this.#limits.memoryEventsMax
-      const full = this.#recentBytes > this.#limits.memoryBytesMax && this.#recent.length > 1
+      const full = this.#recentBytes > this.#limits.memoryBytesMax && this.#recentEventRows.length > 1
       if (!enough && !full) return
-      this.#recent.shift()
+      this.#recentEventRows.shift()
       this.#recentBytes -= oldest.value.length
       this.#recentEvents -= oldest.count
     }
   }
 
-  #makeHistory(marks: StateMetadata, recent: readonly Event[]): EventHistory {
-    const history = new EventHistory(this.#limits, marks.clearedTo)
-    for (const [first, last] of this.#runs) history.addIndexes(first, last)
-    history.saved(marks.storeIndex)
-    const last = this.#runs.at(-1)?.[1]
+  #makeHistory(stateMeta: StateMetadata, recent: readonly Event[]): EventHistory {
+    const history = new EventHistory(this.#limits, stateMeta.clearedTo)
+    for (const [first, last] of this.#eventRuns) history.addIndexes(first, last)
+    history.markSaved(stateMeta.storeIndex)
+    const last = this.#eventRuns.at(-1)?.[1]
     const from = recent[0]?.index ?? (last === undefined ? undefined : last + 1)
-    if (from !== undefined && from !== this.#runs[0]?.[0] && from > history.clearedTo) history.beginMemoryAt(from)
+    if (from !== undefined && from !== this.#eventRuns[0]?.[0] && from > history.clearedTo) history.beginMemoryAt(from)
     for (const event of recent) history.cacheEvent(event)
     return history
   }

@@ -9,7 +9,7 @@ import type { Row } from './rows.ts'
 
 /** A LevelDB block seldom has more rows. The arrays grow if it does. */
 const INITIAL_CAPACITY = 256
-/** The `valueTo` of a deletion. */
+/** The `valueTo` of a row that is a deletion. */
 export const DELETED = -1
 
 /** Receives the rows from `from` up to, but not including, `to`. Their bytes are valid only during the call. */

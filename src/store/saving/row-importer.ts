@@ -29,7 +29,7 @@ export class RowImporter {
 
   /** Takes a row, in the order that `Rebuilder` needs. @returns whether `flush` is due. */
   add(key: Buffer, value: Buffer): boolean {
-    if (this.#rebuilder.add(key, value) && key[0] !== Section.marks) {
+    if (this.#rebuilder.add(key, value) && key[0] !== Section.stateMeta) {
       this.#rows.push([key, value])
       this.#rowBytes += key.length + value.length
     }

@@ -10,16 +10,16 @@ export class RowSpan {
   keyBytes: Buffer
   keyFrom = 0
   keyTo: number
-  /** The buffer that holds the value, from `from` up to `to`. */
-  bytes: Buffer
-  from = 0
-  to: number
+  /** The buffer that holds the value, from `valueFrom` up to `valueTo`. */
+  valueBytes: Buffer
+  valueFrom = 0
+  valueTo: number
 
   constructor(key: Buffer, value: Buffer) {
     this.keyBytes = key
     this.keyTo = key.length
-    this.bytes = value
-    this.to = value.length
+    this.valueBytes = value
+    this.valueTo = value.length
   }
 
   key(): Buffer {
@@ -27,12 +27,12 @@ export class RowSpan {
   }
 
   value(): Buffer {
-    return this.bytes.subarray(this.from, this.to)
+    return this.valueBytes.subarray(this.valueFrom, this.valueTo)
   }
 
-  setValue(bytes: Buffer, from = 0, to = bytes.length): void {
-    this.bytes = bytes
-    this.from = from
-    this.to = to
+  setValue(valueBytes: Buffer, valueFrom = 0, valueTo = valueBytes.length): void {
+    this.valueBytes = valueBytes
+    this.valueFrom = valueFrom
+    this.valueTo = valueTo
   }
 }

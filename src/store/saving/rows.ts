@@ -27,7 +27,7 @@ export const Section = {
   /** `e <index u64>`: events that follow each other, by their first index. */
   events: 0x65,
   /** `m`: the state metadata. */
-  marks: 0x6d,
+  stateMeta: 0x6d,
   /** `n <path>`: a node. */
   nodes: 0x6e,
 } as const
@@ -36,21 +36,21 @@ export type Section = (typeof Section)[keyof typeof Section]
 /** The counters that are kept: all of `/v2/stats/store` but the number of watchers. */
 export type Counters = Omit<StoreStatsJson, 'watchers'>
 
-/** The indexes, clock and counters of a state. They take one row, and are stored under the name `marks`. */
+/** The indexes, clock and counters of a state. They take one row. Checkpoint headers and error messages call them `marks`. */
 export interface StateMetadata {
   readonly appliedIndex: number
   /** Term of the entry at `appliedIndex`. */
   readonly appliedTerm: number
-  /** The replicated clock in milliseconds: the stamp of that entry. */
+  /** The replicated clock, by which keys expire, in milliseconds: the timestamp of that entry. */
   readonly stampMs: number
   readonly storeIndex: number
-  /** Events up to this store index have left the watch window. */
+  /** Events up to this store index are no longer available to watchers. */
   readonly clearedTo: number
   /** The counters of `/v2/stats/store`. */
   readonly counters: Counters
 }
 
-export const STATE_METADATA_KEY: Buffer = Buffer.from([Section.marks])
+export const STATE_METADATA_KEY: Buffer = Buffer.from([Section.stateMeta])
 
 /** The key of the node at `path`. */
 export function nodeKey(writer: ByteWriter, path: string): Buffer {

@@ -37,25 +37,25 @@ const TEXT_BYTES_MAX = 3 * 16 * MIB
 const PATH_BYTES_MAX = 4 * MIB
 /** The longest key and value that a receiver accepts, by section. Longer ones mean that the stream is damaged. */
 const ROW_BYTES_MAX: ReadonlyMap<number, { readonly key: number; readonly value: number }> = new Map([
-  [Section.marks, { key: 0, value: 64 * 1024 }],
+  [Section.stateMeta, { key: 0, value: 64 * 1024 }],
   [Section.nodes, { key: PATH_BYTES_MAX, value: TEXT_BYTES_MAX + 1024 }],
-  // A million characters of small events, and then one with its value and the previous one (`event-rows.ts`).
+  // Enough for a million characters of small events, followed by one event with the longest value and previous value (`event-rows.ts`).
   [Section.events, { key: 8, value: 4 * MIB + PATH_BYTES_MAX + 2 * TEXT_BYTES_MAX }],
 ])
 /** Each event costs far more memory than its 8 bytes in a row's header. Members write at most 16,384 events into one row. */
 const EVENT_HEADER_BYTES_MAX = MIB
 
 /**
- * Encodes an image in chunks of at most `CHUNK_BYTES_MAX`.
+ * Encodes a captured state in chunks of at most `CHUNK_BYTES_MAX`.
  *
  * @param history Must keep the events that were on disk when the image was captured.
- * @param pause Yields to the event loop after each chunk.
+ * @param yieldToLoop Yields to the event loop after each chunk.
  * @throws StoreError MUSTER_DATA_DAMAGED if events cannot be read. The next image omits them.
  */
-export async function* sendState(
+export async function* encodeSnapshot(
   image: StateImage,
   history: HistoryReader,
-  pause: () => Promise<void>,
+  yieldToLoop: () => Promise<void>,
 ): AsyncGenerator<Buffer, void, void> {
   const writer = new ByteWriter()
   writer.bytes(MAGIC)
@@ -73,7 +73,7 @@ export async function* sendState(
       const chunk = writer.finish()
       checksum = crc32(chunk, checksum)
       yield* splitIntoChunks(chunk)
-      await pause()
+      await yieldToLoop()
     }
   }
   const rest = writer.finish()
@@ -86,16 +86,16 @@ export async function* sendState(
 
 /** Yields the rows of an image. Each row is valid only until the next one is requested. */
 async function* rowsOf(image: StateImage, history: HistoryReader): AsyncGenerator<Iterable<StateRow>, void, void> {
-  const { marks, recent, recentFrom } = image
+  const { stateMeta, recentEvents, recentFrom } = image
   const writer = new ByteWriter()
-  yield [[STATE_METADATA_KEY, encodeStateMetadata(writer, marks)]]
-  if (image.unsaved !== undefined)
-    yield* retainedEventRows(writer, image.unsaved, marks.clearedTo, history, image.purges)
-  for (let from = marks.clearedTo + 1; from < recentFrom; ) {
+  yield [[STATE_METADATA_KEY, encodeStateMetadata(writer, stateMeta)]]
+  if (image.unsavedEvents !== undefined)
+    yield* retainedEventRows(writer, image.unsavedEvents, stateMeta.clearedTo, history, image.purges)
+  for (let from = stateMeta.clearedTo + 1; from < recentFrom; ) {
     const events = await history.read(from)
-    if ('lostTo' in events) {
-      image.reportLost(events.lostTo)
-      const reason = `past events up to index ${events.lostTo} are damaged on the disk, and were discarded`
+    if ('lostUpToIndex' in events) {
+      image.reportLost(events.lostUpToIndex)
+      const reason = `past events up to index ${events.lostUpToIndex} are damaged on the disk, and were discarded`
       throw new StoreError('MUSTER_DATA_DAMAGED', `cannot finish the snapshot: ${reason}; try again`)
     }
     yield eventRows(
@@ -104,11 +104,14 @@ async function* rowsOf(image: StateImage, history: HistoryReader): AsyncGenerato
     )
     from = (events.at(-1)?.index ?? recentFrom) + 1
   }
-  yield eventRows(writer, recent)
+  yield eventRows(writer, recentEvents)
   yield nodeRows(writer, image)
 }
 
-/** Yields the rows of the retained events up to `clearedTo`. Unreadable events are skipped. */
+/**
+ * Yields the rows of the events up to `clearedTo`, which are too old for watchers but retained for users to browse. Unreadable events are
+ * skipped.
+ */
 async function* retainedEventRows(
   writer: ByteWriter,
   unsaved: readonly Event[],
@@ -119,7 +122,7 @@ async function* retainedEventRows(
   const end = Math.min(clearedTo + 1, unsaved[0]?.index ?? Number.POSITIVE_INFINITY)
   for (let from = 1; from < end; ) {
     const events = await history.read(from)
-    if ('lostTo' in events) from = events.lostTo + 1
+    if ('lostUpToIndex' in events) from = events.lostUpToIndex + 1
     else {
       yield eventRows(writer, withoutPurged(retainedBefore(events, end), purges))
       from = (events.at(-1)?.index ?? end) + 1
@@ -150,19 +153,19 @@ function* splitIntoChunks(bytes: Buffer): Generator<Buffer, void, void> {
 }
 
 /**
- * Receives a snapshot: hands its rows to `sink`, and rebuilds its state. `StateMachine.install` takes that.
+ * Receives a snapshot: passes its rows to `sink`, and rebuilds its state for `StateMachine.install`.
  *
- * @throws StoreError MUSTER_SNAPSHOT_BROKEN when the stream is cut short, damaged, too large, or ends with an error (its `cause`);
- *   MUSTER_DISK_FAILED.
+ * @throws StoreError MUSTER_SNAPSHOT_BROKEN if the stream is truncated, damaged, too large, or ends with an error (its `cause`);
+ * MUSTER_DISK_FAILED.
  */
-export async function receiveState(
+export async function receiveSnapshot(
   chunks: AsyncIterable<Buffer>,
   sink: RowSink,
   options: StoreOptions = {},
 ): Promise<StateMachine> {
   const parser = new SnapshotParser(sink, options)
   try {
-    for await (const chunk of chunks) await parser.take(chunk)
+    for await (const chunk of chunks) await parser.push(chunk)
     return await parser.finish()
   } catch (error) {
     if (error instanceof StoreError && (error.code === 'MUSTER_DISK_FAILED' || error.code === 'MUSTER_SNAPSHOT_BROKEN'))
@@ -192,7 +195,7 @@ class SnapshotParser {
     this.#admit = options.admitSnapshot
   }
 
-  async take(chunk: Buffer): Promise<void> {
+  async push(chunk: Buffer): Promise<void> {
     if (this.#stage === 'ended') throw brokenSnapshotError('bytes follow its end')
     this.#pending.push(chunk)
     this.#pendingBytes += chunk.length
@@ -221,7 +224,7 @@ class SnapshotParser {
       at = MAGIC.length
       this.#stage = 'records'
     }
-    let checked = 0
+    let checksummedTo = 0
     for (;;) {
       const left = bytes.length - at
       if (left === 0) {
@@ -232,8 +235,8 @@ class SnapshotParser {
       this.#bytesNeeded = headerBytes
       if (left < headerBytes) break
       if (bytes[at] === 0) {
-        this.#checksum = crc32(bytes.subarray(checked, at), this.#checksum)
-        this.#end(bytes.subarray(at, at + END_BYTES))
+        this.#checksum = crc32(bytes.subarray(checksummedTo, at), this.#checksum)
+        this.#verifyEnd(bytes.subarray(at, at + END_BYTES))
         return at + END_BYTES
       }
       const keyBytes = bytes.readUInt32BE(at + 1)
@@ -245,31 +248,31 @@ class SnapshotParser {
       this.#bytesNeeded = headerBytes + keyBytes + valueBytes
       if (left < this.#bytesNeeded) break
       const valueAt = at + headerBytes + keyBytes
-      const isFull = this.#record(
+      const isFlushDue = this.#addRecord(
         bytes[at] as Section,
         bytes.subarray(at + headerBytes, valueAt),
         bytes.subarray(valueAt, valueAt + valueBytes),
       )
       at += this.#bytesNeeded
-      if (!isFull) continue
-      this.#checksum = crc32(bytes.subarray(checked, at), this.#checksum)
-      checked = at
+      if (!isFlushDue) continue
+      this.#checksum = crc32(bytes.subarray(checksummedTo, at), this.#checksum)
+      checksummedTo = at
       await this.#flush()
     }
-    this.#checksum = crc32(bytes.subarray(checked, at), this.#checksum)
+    this.#checksum = crc32(bytes.subarray(checksummedTo, at), this.#checksum)
     return at
   }
 
-  #record(section: Section, suffix: Buffer, value: Buffer): boolean {
+  #addRecord(section: Section, suffix: Buffer, value: Buffer): boolean {
     if (section === Section.events && eventHeaderBytes(value) > EVENT_HEADER_BYTES_MAX) {
       throw brokenSnapshotError('it holds a row with an impossible number of events')
     }
-    if (section === Section.marks && this.#records > 0) throw brokenSnapshotError('its marks are not in front')
+    if (section === Section.stateMeta && this.#records > 0) throw brokenSnapshotError('its marks are not in front')
     this.#records += 1
     return this.#importer.add(Buffer.concat([Buffer.from([section]), suffix]), value)
   }
 
-  #end(end: Buffer): void {
+  #verifyEnd(end: Buffer): void {
     if (end.readDoubleBE(1) !== this.#records) throw brokenSnapshotError('rows are missing')
     if (end.readUInt32BE(9) !== this.#checksum) throw brokenSnapshotError('its checksum is wrong')
     this.#stage = 'ended'

@@ -11,14 +11,14 @@ import type { Purge } from '../events/purges.ts'
 import type { RetentionBounds } from '../options.ts'
 import type { NodeChange } from '../tree/changed-nodes.ts'
 import type { Keyspace, TtlNodes } from '../tree/keyspace.ts'
-import { type DirectoryListing, takeListing } from '../tree/listing.ts'
+import { captureListing, type DirectoryListing } from '../tree/listing.ts'
 import type { Node } from '../tree/node.ts'
 import { RESERVED_ROOT, ROOT } from '../tree/path.ts'
 import type { StateMetadata } from './rows.ts'
 
-/** The changes since the previous checkpoint. `marks` holds the indexes, clock and counters. */
+/** The changes since the previous checkpoint. */
 export interface CheckpointData {
-  readonly marks: StateMetadata
+  readonly stateMeta: StateMetadata
   /** The checksum of all nodes, changed or not. */
   readonly checksum: TreeChecksumData
   /** Whether `changes` has every node, changed or not. */
@@ -29,26 +29,26 @@ export interface CheckpointData {
   readonly ttlNodes: TtlNodes | undefined
   /** The new events. */
   readonly blocks: readonly EventBlock[]
-  /** New events before `blocks`, which have already left the watch window but are retained for users. */
+  /** New events before `blocks`, which are already too old for watchers but are retained for users to browse. */
   readonly retainedEvents: readonly Event[]
   readonly retentionBounds: RetentionBounds
   /** Purges that still have to be applied to the events on disk. The new events are already filtered. */
   readonly purges: readonly Purge[]
   /** Call this once the new events can be read from disk. Until then they stay in memory. */
-  saved(): void
+  markSaved(): void
 }
 
 export interface StateImage {
-  readonly marks: StateMetadata
+  readonly stateMeta: StateMetadata
   readonly checksum: TreeChecksumData
   /** Each directory comes before its contents. Can be iterated only once. */
   readonly nodes: Iterable<NodeChange>
-  /** All events from `recentFrom` on. Older ones after `marks.clearedTo` are on the disk. */
-  readonly recent: readonly Event[]
+  /** All events from `recentFrom` on. Older ones after `stateMeta.clearedTo` are on the disk. */
+  readonly recentEvents: readonly Event[]
   /** May be below the first recent event, since not every index has an event. The disk, which may be gone, is not read for that gap. */
   readonly recentFrom: number
   /** All events that are not on disk yet. Undefined if the cluster retains no events beyond the watch window. */
-  readonly unsaved: readonly Event[] | undefined
+  readonly unsavedEvents: readonly Event[] | undefined
   /** Purges that still have to be applied to the unsaved events and those on disk. */
   readonly purges: readonly Purge[]
   /** Reports that the events up to `index` could not be read from disk. */
@@ -58,13 +58,13 @@ export interface StateImage {
 /** Captures all current nodes except the two roots. */
 export function captureNodes(tree: Keyspace): Iterable<NodeChange> {
   const take = (path: string): DirectoryListing =>
-    takeListing(tree.find(path) as Node, { recursive: true, hidden: true })
+    captureListing(tree.find(path) as Node, { recursive: true, hidden: true })
   return nodesIn([take(ROOT), take(RESERVED_ROOT)])
 }
 
 function* nodesIn(pending: DirectoryListing[]): Generator<NodeChange, void, void> {
   for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
     for (const node of level.nodes) yield [node.key, node]
-    for (const below of level.below?.values() ?? []) pending.push(below)
+    for (const subdirectory of level.subdirectories?.values() ?? []) pending.push(subdirectory)
   }
 }

@@ -11,13 +11,13 @@ import assert from 'node:assert'
 import type { AccessCommand, AuthCommand } from '../commands/command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { makeFile } from './node.ts'
-import { ownString } from './path.ts'
+import { copyString } from './path.ts'
 
 const ROOT = '0/auth'
 const ENABLED = 'enabled'
 const CHANGED = 'changed'
 /** The store indexes that etcd uses for its three directories, before it records that auth is off. */
-const DIRECTORY_STEPS = 3
+const ETCD_DIRECTORY_INDEXES = 3
 
 export type AuthSection = 'users' | 'roles' | 'tokens'
 /** `changed` is written by every change. */
@@ -51,7 +51,7 @@ export class AuthTable {
   }
 
   /** Store index at which the flag or a record was last written. Undefined: there is no such record. */
-  writtenAt(key: AuthKey): number | undefined {
+  modifiedIndexOf(key: AuthKey): number | undefined {
     return this.#tree().find(`${ROOT}/${key}`)?.modifiedIndex
   }
 
@@ -66,7 +66,7 @@ export class AuthTable {
   }
 
   /** The length of all records of a section together. */
-  lengthOf(section: AuthSection): number {
+  totalLength(section: AuthSection): number {
     let length = 0
     for (const { value = '' } of this.#tree().find(`${ROOT}/${section}`)?.children?.values() ?? [])
       length += value.length
@@ -89,10 +89,10 @@ export function putAuth(tree: Keyspace, command: AuthCommand | AccessCommand): b
   const currentIndex = tree.find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
   if (currentIndex !== command.prevAuthIndex) return false
   if (currentIndex === 0) {
-    for (let step = 0; step < DIRECTORY_STEPS; step += 1) tree.advance()
-    write(tree, ENABLED, 'false', tree.advance())
+    for (let step = 0; step < ETCD_DIRECTORY_INDEXES; step += 1) tree.incrementIndex()
+    write(tree, ENABLED, 'false', tree.incrementIndex())
   }
-  for (const { key, value } of command.puts) write(tree, key, value, tree.advance())
+  for (const { key, value } of command.puts) write(tree, key, value, tree.incrementIndex())
   if (currentIndex === 0 || command.puts.length > 0) write(tree, CHANGED, '', tree.storeIndex)
   return true
 }
@@ -103,6 +103,6 @@ function write(tree: Keyspace, key: string, value: string | undefined, index: nu
   const cursor = tree.walk(path)
   if (value !== undefined) {
     const created = cursor.node?.createdIndex ?? index
-    tree.put(cursor, path, makeFile(ownString(path), value, created, index, 0, 0), index)
-  } else if (cursor.node !== undefined) tree.take(cursor)
+    tree.put(cursor, path, makeFile(copyString(path), value, created, index, 0, 0), index)
+  } else if (cursor.node !== undefined) tree.remove(cursor)
 }

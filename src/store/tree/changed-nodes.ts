@@ -1,7 +1,7 @@
 /**
  * Tracks the nodes that changed since the last checkpoint. Each path is recorded once, with its current node.
  *
- * Paths are keyed by hash, for the reason given in `children.ts`.
+ * Paths are keyed by hash, because many string keys in a Map lengthen garbage collection pauses (`children.ts`).
  */
 import { hashName } from './children.ts'
 import type { Node } from './node.ts'
@@ -27,7 +27,7 @@ export class ChangedNodes {
   }
 
   /** Records that a directory was removed with all its contents. It is not modified afterwards. */
-  removeBelow(directory: Node): void {
+  recordRemovedDirectory(directory: Node): void {
     this.#removed.push(directory)
   }
 

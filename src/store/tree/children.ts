@@ -6,7 +6,7 @@
  * during the pause of a full garbage collection: some 60 ms for a million names. Only a child whose hash collides is keyed by its name.
  */
 import assert from 'node:assert'
-import { ownString } from './path.ts'
+import { copyString } from './path.ts'
 
 const SLASH = 47
 const UNDERSCORE = 95
@@ -42,7 +42,7 @@ export class Children<Child extends ChildLike<Child>> {
   readonly #nodes = new Map<number | string, Child>()
   readonly #seed = nextSeed
   /** Where the name begins in the key of each child. */
-  #nameAt = 0
+  #nameOffset = 0
   /** For each colliding hash, the number of children that are keyed by name instead. */
   #collisions: Map<number, number> | undefined
   /** The children of the parent directory. */
@@ -78,7 +78,7 @@ export class Children<Child extends ChildLike<Child>> {
   /** The children that listings show. */
   visible(): Child[] {
     const nodes = Array.from(this.values())
-    return this.hiddenCount === 0 ? nodes : nodes.filter(({ key }) => key.charCodeAt(this.#nameAt) !== UNDERSCORE)
+    return this.hiddenCount === 0 ? nodes : nodes.filter(({ key }) => key.charCodeAt(this.#nameOffset) !== UNDERSCORE)
   }
 
   *keys(): Generator<string, void, void> {
@@ -86,7 +86,7 @@ export class Children<Child extends ChildLike<Child>> {
   }
 
   *[Symbol.iterator](): Generator<readonly [name: string, node: Child], void, void> {
-    for (const node of this.values()) yield [node.key.slice(this.#nameAt), node]
+    for (const node of this.values()) yield [node.key.slice(this.#nameOffset), node]
   }
 
   /** Adds a child, or replaces the one with that name. Its key ends with `name`. A directory is never replaced by a file. */
@@ -117,8 +117,8 @@ export class Children<Child extends ChildLike<Child>> {
         this.packed = undefined
         break
       }
-      // The first child of a directory is never packed, so `#nameAt` is already set.
-      this.#insert(node.key.slice(this.#nameAt), node)
+      // The first child of a directory is never packed, so `#nameOffset` is already set.
+      this.#insert(node.key.slice(this.#nameOffset), node)
     }
     return count
   }
@@ -139,8 +139,8 @@ export class Children<Child extends ChildLike<Child>> {
   }
 
   #insert(name: string, node: Child): void {
-    this.#nameAt = node.key.length - name.length
-    assert(node.key.charCodeAt(this.#nameAt - 1) === SLASH, 'the key of a child ends with its name')
+    this.#nameOffset = node.key.length - name.length
+    assert(node.key.charCodeAt(this.#nameOffset - 1) === SLASH, 'the key of a child ends with its name')
     const before = this.#nodes.size
     const hash = hashName(name, this.#seed)
     const mapKey = this.#mapKeyOf(name, hash)
@@ -150,13 +150,13 @@ export class Children<Child extends ChildLike<Child>> {
     if (node.children === undefined) return
     node.children.#parent = this
     this.directories ??= new Set()
-    this.directories.add(ownString(name))
+    this.directories.add(copyString(name))
   }
 
   /** The Map key under which the child with this name is, or would be, stored. */
   #mapKeyOf(name: string, hash: number): number | string {
     const existing = this.#nodes.get(hash)
-    if (existing !== undefined) return this.#isNamed(existing, name) ? hash : ownString(name)
+    if (existing !== undefined) return this.#isNamed(existing, name) ? hash : copyString(name)
     // The child that it collided with may have been removed.
     return this.#collisions?.has(hash) === true && this.#nodes.has(name) ? name : hash
   }
@@ -172,7 +172,7 @@ export class Children<Child extends ChildLike<Child>> {
 
   #isNamed({ key }: Child, name: string): boolean {
     // `endsWith` goes through both strings a character at a time, and takes several times as long.
-    return key.length === this.#nameAt + name.length && key.slice(this.#nameAt) === name
+    return key.length === this.#nameOffset + name.length && key.slice(this.#nameOffset) === name
   }
 }
 

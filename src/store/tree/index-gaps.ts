@@ -18,12 +18,15 @@ type Gap = readonly [from: number, to: number]
 export function addIndexGap(tree: Keyspace, to: number): void {
   const gaps: Gap[] = [...gapsOf(tree), [tree.storeIndex, to]]
   if (gaps.length > GAPS_MAX) gaps.splice(0, 2, [(gaps[0] as Gap)[0], (gaps[1] as Gap)[1]])
-  tree.advanceTo(to)
+  tree.advanceIndexTo(to)
   tree.put(tree.walk(PATH), PATH, makeFile(PATH, JSON.stringify(gaps), to, to, 0, 0), to)
 }
 
-/** The end of the gap, if a watcher that waits for `index` has seen a change in one. */
-export function gapBefore(tree: Pick<Keyspace, 'find'>, index: number): number | undefined {
+/**
+ * If the index before `index` was skipped, returns the last index of that gap. A watcher that waits for `index` has then seen a lost
+ * change.
+ */
+export function gapEndBefore(tree: Pick<Keyspace, 'find'>, index: number): number | undefined {
   if (index > (tree.find(PATH)?.modifiedIndex ?? 0)) return undefined
   return gapsOf(tree).find(([from, to]) => index - 1 > from && index <= to)?.[1]
 }

@@ -13,9 +13,9 @@ import { Children } from './children.ts'
 import { ExpiryHeap } from './expiry.ts'
 import { type ByteCounter, nodeBytes } from './footprint.ts'
 import { makeDirectory, type Node } from './node.ts'
-import { ownString, RESERVED_ROOT, ROOT } from './path.ts'
+import { copyString, RESERVED_ROOT, ROOT } from './path.ts'
 
-/** Orphans that `nextDue` skips in one call, so that a leader that calls it in every iteration is not blocked. */
+/** Orphans that `nextToExpire` skips in one call, so that a leader that calls it in every iteration is not blocked. */
 const ORPHANS_SKIPPED_MAX = 1000
 
 /** The result of walking a path. There is one cursor object, which every walk overwrites. */
@@ -24,12 +24,12 @@ export interface TreeCursor {
   directory: Node
   /** The node at the path, if there is one. */
   node: Node | undefined
-  /** The node's name in `directory`, whether or not it exists. Valid only if the walk got that far; see `rest`. */
+  /** The node's name in `directory`, whether or not it exists. Valid only if the walk got that far; see `missingOffset`. */
   name: string
   /** The offset in the path of the first missing component, or of the last component if all ancestors exist. */
-  rest: number
+  missingOffset: number
   /** The file that was found where the path needs a directory, if any. */
-  blocked: Node | undefined
+  blockingFile: Node | undefined
 }
 
 /** A directory that is being filled from rows. `path` is its children's keys up to the last slash. */
@@ -48,11 +48,17 @@ export interface TtlNodes {
 export class Keyspace {
   readonly #root = makeDirectory(ROOT, 0, 0, 0, new Children())
   readonly #reserved = makeDirectory(RESERVED_ROOT, 0, 0, 0, new Children())
-  readonly #cursor: TreeCursor = { directory: this.#root, node: undefined, name: '', rest: 0, blocked: undefined }
+  readonly #cursor: TreeCursor = {
+    directory: this.#root,
+    node: undefined,
+    name: '',
+    missingOffset: 0,
+    blockingFile: undefined,
+  }
   #changed = new ChangedNodes()
   /** A stack of iterators over the contents of removed directories that are not swept yet. */
   readonly #orphaned: Iterator<Node>[] = []
-  /** Directories in which a start left files packed (`packer.ts`). */
+  /** Directories that have packed files, which were left undecoded at startup (`packer.ts`). */
   readonly #packed: Children<Node>[]
   readonly #memory: ByteCounter
   #storeIndex: number
@@ -60,13 +66,13 @@ export class Keyspace {
   #renewedFrom: number | undefined
 
   /** The nodes that have a TTL, by deadline. May hold orphans. */
-  readonly due = new ExpiryHeap()
+  readonly expiryHeap = new ExpiryHeap()
   /** Covers all nodes except the two roots. Orphans count until they are swept. */
   readonly checksum = new TreeChecksum()
 
-  /** Creates an empty tree at a store index. @param tally The memory counter, which packed files also update. */
-  constructor(storeIndex = 0, packed: Children<Node>[] = [], tally: ByteCounter = { bytes: 0 }) {
-    this.#memory = tally
+  /** Creates an empty tree at a store index. @param memory The memory counter, which packed files also update. */
+  constructor(storeIndex = 0, packed: Children<Node>[] = [], memory: ByteCounter = { bytes: 0 }) {
+    this.#memory = memory
     this.#packed = packed
     this.#storeIndex = storeIndex
   }
@@ -81,7 +87,7 @@ export class Keyspace {
     return this.#memory.bytes
   }
 
-  /** The node at a canonical path, or the exact error: 100 with the first missing component, 104 with the file met. */
+  /** The node at a canonical path. Otherwise error 100 with the first missing component, or 104 with the ancestor that is a file. */
   get(path: string): Node | CommandFailure {
     const cursor = this.walk(path)
     return cursor.node ?? this.lookupFailure(cursor, path)
@@ -95,7 +101,7 @@ export class Keyspace {
   /** Walks a canonical path. The returned cursor is valid until the next walk. */
   walk(path: string): TreeCursor {
     const cursor = this.#cursor
-    cursor.blocked = undefined
+    cursor.blockingFile = undefined
     const isUserPath = path.charCodeAt(0) === 47
     let directory = isUserPath ? this.#root : this.#reserved
     let start = isUserPath ? 1 : 2
@@ -103,7 +109,7 @@ export class Keyspace {
       cursor.directory = directory
       cursor.node = directory
       cursor.name = ''
-      cursor.rest = start
+      cursor.missingOffset = start
       return cursor
     }
     for (;;) {
@@ -114,8 +120,8 @@ export class Keyspace {
         cursor.directory = directory
         cursor.node = slash === -1 ? child : undefined
         cursor.name = name
-        cursor.rest = start
-        if (slash !== -1) cursor.blocked = child
+        cursor.missingOffset = start
+        if (slash !== -1) cursor.blockingFile = child
         return cursor
       }
       directory = child
@@ -125,8 +131,8 @@ export class Keyspace {
 
   /** The error of a walk that found no node. */
   lookupFailure(cursor: TreeCursor, path: string): CommandFailure {
-    if (cursor.blocked !== undefined) return this.fail(ErrorCode.notDirectory, cursor.blocked.key)
-    const slash = path.indexOf('/', cursor.rest)
+    if (cursor.blockingFile !== undefined) return this.fail(ErrorCode.notDirectory, cursor.blockingFile.key)
+    const slash = path.indexOf('/', cursor.missingOffset)
     return this.fail(ErrorCode.keyNotFound, slash === -1 ? path : path.slice(0, slash))
   }
 
@@ -136,20 +142,20 @@ export class Keyspace {
   }
 
   /** Increments the store index, and returns it. */
-  advance(): number {
+  incrementIndex(): number {
     assert(this.#storeIndex < Number.MAX_SAFE_INTEGER, 'the store index is a safe integer')
     this.#storeIndex += 1
     return this.#storeIndex
   }
 
   /** Raises the store index without changing any node. */
-  advanceTo(index: number): void {
+  advanceIndexTo(index: number): void {
     assert(Number.isSafeInteger(index) && index >= this.#storeIndex, 'the store index never goes back')
     this.#storeIndex = index
   }
 
-  /** Sets the store index to any value. Only for a salvage, which builds a new state from the nodes afterwards. */
-  resumeAt(index: number): void {
+  /** Sets the store index to any value. Only for salvaging damaged data, which builds a new state from the nodes afterwards. */
+  resetIndex(index: number): void {
     this.#storeIndex = index
   }
 
@@ -159,16 +165,16 @@ export class Keyspace {
    * @param isRefresh The node has the same value as the one that it replaces.
    */
   put(cursor: TreeCursor, path: string, node: Node, index: number, isRefresh = false): void {
-    assert(cursor.blocked === undefined, 'nothing hangs below a file')
+    assert(cursor.blockingFile === undefined, 'nothing hangs below a file')
     const old = cursor.node
     if (old === undefined) {
       const directory = this.#makeDirectories(cursor, path, index)
       directory.children?.set(cursor.name, node)
-      if (node.deadlineMs !== 0) this.due.add(node)
+      if (node.deadlineMs !== 0) this.expiryHeap.add(node)
       this.#onAdded(node, undefined)
     } else {
       cursor.directory.children?.set(cursor.name, node)
-      this.due.replace(old, node)
+      this.expiryHeap.replace(old, node)
       this.#onAdded(node, old, isRefresh)
     }
     cursor.node = node
@@ -179,21 +185,21 @@ export class Keyspace {
     const old = cursor.node as Node
     cursor.directory.children?.replace(cursor.name, old, node)
     cursor.node = node
-    this.due.renew(old, node)
+    this.expiryHeap.renew(old, node)
     this.checksum.remove(old)
     this.checksum.add(node)
     this.#renewedFrom ??= node.modifiedIndex
   }
 
   /** Removes the node at the cursor, with all its contents. */
-  take(cursor: TreeCursor): Node {
+  remove(cursor: TreeCursor): Node {
     const node = cursor.node
     assert(node !== undefined && node !== this.#root && node !== this.#reserved, 'what is taken away exists')
     cursor.directory.children?.delete(cursor.name)
     cursor.node = undefined
     this.#onRemoved(node)
     this.#changed.set(node.key, undefined)
-    if (node.children !== undefined && node.children.size > 0) this.#changed.removeBelow(node)
+    if (node.children !== undefined && node.children.size > 0) this.#changed.recordRemovedDirectory(node)
     return node
   }
 
@@ -210,11 +216,11 @@ export class Keyspace {
    * The node in the tree that expires first. It skips at most `ORPHANS_SKIPPED_MAX` orphans, and returns undefined if more precede that
    * node. They are swept soon, and then a later call finds it.
    */
-  nextDue(untilMs?: number): Node | undefined {
+  nextToExpire(untilMs?: number): Node | undefined {
     for (let skipped = 0; skipped < ORPHANS_SKIPPED_MAX; skipped += 1) {
-      const node = this.due.peek(untilMs)
+      const node = this.expiryHeap.peek(untilMs)
       if (node === undefined || this.find(node.key) === node) return node
-      this.due.remove(node)
+      this.expiryHeap.remove(node)
     }
     return undefined
   }
@@ -223,28 +229,28 @@ export class Keyspace {
    * The first node in the tree that has expired at `clockMs`. It skips any number of expired orphans, because sweeping progress differs
    * between members and must not affect which keys expire.
    */
-  dueAt(clockMs: number): Node | undefined {
+  firstExpiredAt(clockMs: number): Node | undefined {
     for (;;) {
-      const node = this.due.peek(clockMs)
+      const node = this.expiryHeap.peek(clockMs)
       if (node === undefined) return undefined
       if (this.find(node.key) === node) return node
-      this.due.remove(node)
+      this.expiryHeap.remove(node)
     }
   }
 
   /**
    * Inserts a node that was read from a row. Rows come parents first, so a node without a parent is an orphan.
    *
-   * @param siblings The result of the previous call. Rows of one directory are mostly consecutive, and then need no walk.
+   * @param lastParent The result of the previous call. Rows of one directory are mostly consecutive, and then need no walk.
    * @returns The node's parent directory, or undefined if it is an orphan.
    */
-  restore(node: Node, siblings: ParentDirectory | undefined): ParentDirectory | undefined {
+  restore(node: Node, lastParent: ParentDirectory | undefined): ParentDirectory | undefined {
     const { key } = node
     let slash = key.length - 1
     // `lastIndexOf` leaves compiled code, which costs more than this loop.
     while (slash > 0 && key.charCodeAt(slash) !== 47) slash -= 1
-    const isSameParent = siblings !== undefined && siblings.path.length === slash && key.startsWith(siblings.path)
-    const found = isSameParent ? siblings : this.#parentOf(key, slash)
+    const isSameParent = lastParent !== undefined && lastParent.path.length === slash && key.startsWith(lastParent.path)
+    const found = isSameParent ? lastParent : this.#parentOf(key, slash)
     if (found === undefined || node.createdIndex < found.directory.createdIndex) return undefined
     const children = found.directory.children as Children<Node>
     const name = key.slice(slash + 1)
@@ -252,13 +258,15 @@ export class Keyspace {
     children.set(name, node)
     this.#memory.bytes += nodeBytes(node)
     this.checksum.add(node)
-    if (node.deadlineMs !== 0) this.due.add(node)
+    if (node.deadlineMs !== 0) this.expiryHeap.add(node)
     return found
   }
 
   #parentOf(key: string, slash: number): ParentDirectory | undefined {
-    const { blocked, rest, directory } = this.walk(key)
-    return blocked === undefined && rest === slash + 1 ? { path: key.slice(0, slash), directory } : undefined
+    const { blockingFile, missingOffset, directory } = this.walk(key)
+    return blockingFile === undefined && missingOffset === slash + 1
+      ? { path: key.slice(0, slash), directory }
+      : undefined
   }
 
   /** Decodes up to `countMax` files that were left packed at startup. @returns Whether some may be left. */
@@ -282,7 +290,7 @@ export class Keyspace {
   drainTtlNodes(): TtlNodes | undefined {
     const renewedFrom = this.#renewedFrom
     this.#renewedFrom = undefined
-    return renewedFrom === undefined ? undefined : { nodes: this.due.all(), renewedFrom }
+    return renewedFrom === undefined ? undefined : { nodes: this.expiryHeap.all(), renewedFrom }
   }
 
   /** The approximate memory of the nodes added and removed since the last `drainChanged`. */
@@ -341,17 +349,17 @@ export class Keyspace {
     this.#changed.rowBytes += node.key.length
     this.#changed.removedBytes += bytes
     this.checksum.remove(node)
-    this.due.remove(node)
+    this.expiryHeap.remove(node)
     if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
   }
 
   #makeDirectories(cursor: TreeCursor, path: string, index: number): Node {
     let directory = cursor.directory
-    let start = cursor.rest
+    let start = cursor.missingOffset
     for (;;) {
       const slash = path.indexOf('/', start)
       if (slash === -1) break
-      const made = makeDirectory(ownString(path.slice(0, slash)), index, 0, 0, new Children())
+      const made = makeDirectory(copyString(path.slice(0, slash)), index, 0, 0, new Children())
       directory.children?.set(path.slice(start, slash), made)
       this.#onAdded(made, undefined)
       directory = made
@@ -359,7 +367,7 @@ export class Keyspace {
     }
     cursor.directory = directory
     cursor.name = path.slice(start)
-    cursor.rest = start
+    cursor.missingOffset = start
     return directory
   }
 }

@@ -12,49 +12,49 @@ export interface DirectoryListing {
   /** In the order in which they are shown. */
   nodes: readonly Node[]
   /** Recursive only: the contents of the child directories among `nodes`, also of empty ones. */
-  readonly below: ReadonlyMap<Node, DirectoryListing> | undefined
+  readonly subdirectories: ReadonlyMap<Node, DirectoryListing> | undefined
 }
 
 export interface ListingOptions {
   /** The whole subtree rather than the children. */
   readonly recursive: boolean
-  /** Includes hidden keys. */
+  /** Includes hidden keys, whose names begin with `_`. */
   readonly hidden?: boolean
 }
 
-const NO_BELOW: ReadonlyMap<Node, DirectoryListing> = new Map()
+const NO_SUBDIRECTORIES: ReadonlyMap<Node, DirectoryListing> = new Map()
 
 /**
  * Captures the listing of `directory`, in one step and without copying nodes. It is unordered; see `sortListing`. A hidden directory that
  * is requested directly lists its children.
  */
-export function takeListing(directory: Node, options: ListingOptions): DirectoryListing {
+export function captureListing(directory: Node, options: ListingOptions): DirectoryListing {
   const { recursive, hidden = false } = options
-  const top = takeLevel(directory, recursive, hidden)
+  const top = captureLevel(directory, recursive, hidden)
   const pending = recursive ? [{ directory, listing: top }] : []
   for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
     const { children } = level.directory
     if (children?.directories === undefined) continue
-    const below = level.listing.below as Map<Node, DirectoryListing>
+    const subdirectories = level.listing.subdirectories as Map<Node, DirectoryListing>
     for (const name of children.directories) {
       if (!hidden && isHiddenName(name)) continue
       const child = children.get(name) as Node
-      const listing = takeLevel(child, true, hidden)
-      below.set(child, listing)
+      const listing = captureLevel(child, true, hidden)
+      subdirectories.set(child, listing)
       if (child.children?.directories !== undefined) pending.push({ directory: child, listing })
     }
   }
   return top
 }
 
-function takeLevel(directory: Node, recursive: boolean, hidden: boolean): DirectoryListing {
+function captureLevel(directory: Node, recursive: boolean, hidden: boolean): DirectoryListing {
   const { children } = directory
   assert(children !== undefined, 'only a directory is listed')
-  const below = recursive ? (children.directories === undefined ? NO_BELOW : new Map()) : undefined
-  return { nodes: hidden ? Array.from(children.values()) : children.visible(), below }
+  const subdirectories = recursive ? (children.directories === undefined ? NO_SUBDIRECTORIES : new Map()) : undefined
+  return { nodes: hidden ? Array.from(children.values()) : children.visible(), subdirectories }
 }
 
-/** Runs of this length are sorted at once; longer lists are merged from them, with a pause after as many steps. */
+/** Runs of this length are sorted at once. Longer lists are merged from such runs, and the sort yields in between. */
 const SORT_RUN_LENGTH = 2048
 
 /**
@@ -68,7 +68,8 @@ export function* sortListing(listing: DirectoryListing): Generator<void, void, v
     if (level.nodes.length <= SORT_RUN_LENGTH) level.nodes = [...level.nodes].sort(compareNodes)
     else level.nodes = yield* mergeSort(level.nodes)
     steps += level.nodes.length + 1
-    if (level.below !== undefined) for (const below of level.below.values()) pending.push(below)
+    if (level.subdirectories !== undefined)
+      for (const subdirectories of level.subdirectories.values()) pending.push(subdirectories)
     if (steps < SORT_RUN_LENGTH) continue
     steps = 0
     yield

@@ -44,7 +44,7 @@ export class StoredMemberList {
   }
 
   /** Store index at which the oldest member joined; 0 without members. A restore replaces all of them. */
-  get oldestIndex(): number {
+  get oldestMemberIndex(): number {
     const nodes = [...(this.#tree().find(MEMBERS)?.children?.values() ?? [])]
     return nodes.length === 0 ? 0 : Math.min(...nodes.map(({ createdIndex }) => createdIndex))
   }
@@ -60,8 +60,8 @@ export class StoredMemberList {
     return value === undefined || value === '' ? [] : (JSON.parse(value) as readonly string[])
   }
 
-  /** The member that has one of these peer URLs, `except` left out; undefined when none has. */
-  ownerOf(peerUrls: readonly string[], except?: string): MemberJson | undefined {
+  /** The member other than `except` that has one of these peer URLs, or undefined. */
+  findByPeerUrls(peerUrls: readonly string[], except?: string): MemberJson | undefined {
     return this.list().find(({ id, peerURLs }) => id !== except && peerURLs.some((url) => peerUrls.includes(url)))
   }
 
@@ -82,24 +82,24 @@ export function putMember(tree: Keyspace, command: PutMemberCommand): Node {
   const removed = tree.find(`${REMOVED}/${command.id}`)
   if (removed !== undefined) return removed
   const path = `${MEMBERS}/${command.id}`
-  const present = tree.find(path)
-  const before = present === undefined ? undefined : readMember(present)
+  const existing = tree.find(path)
+  const before = existing === undefined ? undefined : readMember(existing)
   const attributes: MemberAttributes = {
     name: command.name ?? before?.name ?? '',
     peerURLs: command.peerUrls ?? before?.peerURLs ?? [],
     clientURLs: command.clientUrls ?? before?.clientURLs ?? [],
   }
-  return write(tree, path, JSON.stringify(attributes), tree.advance())
+  return write(tree, path, JSON.stringify(attributes), tree.incrementIndex())
 }
 
 /** Removes a member permanently. Its id is recorded even if it was not in the list. Returns the node that records the removal. */
 export function removeMember(tree: Keyspace, command: RemoveMemberCommand): Node {
   const removed = tree.find(`${REMOVED}/${command.id}`)
   if (removed !== undefined) return removed
-  const index = tree.advance()
+  const index = tree.incrementIndex()
   const cursor = tree.walk(`${MEMBERS}/${command.id}`)
   const peerUrls = cursor.node === undefined ? [] : readMember(cursor.node).peerURLs
-  if (cursor.node !== undefined) tree.take(cursor)
+  if (cursor.node !== undefined) tree.remove(cursor)
   return write(tree, `${REMOVED}/${command.id}`, JSON.stringify(peerUrls), index)
 }
 

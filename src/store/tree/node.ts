@@ -23,17 +23,17 @@ export interface Node {
    * (`visibleModifiedIndex`).
    */
   readonly modifiedIndex: number
-  /** When the node expires, on the replicated clock. 0 means never. */
+  /** When the node expires, on the replicated clock (the cluster's time, which the leader advances). 0 means never. */
   readonly deadlineMs: number
   /** Wall time shown as `expiration`, milliseconds since 1970. Means nothing when `deadlineMs` is 0. */
   readonly expirationMs: number
-  /** By name. Undefined for a file, and for nothing else. Shared by all records of one directory. */
+  /** The children by name. Undefined exactly for a file. All versions of one directory share this object. */
   readonly children: Children<Node> | undefined
   /** The position in the expiry heap or in one of its buckets, or -1. Only the heap may change it. */
   dueSlot: number
 }
 
-/** A node as a client sees it at one moment. Fields in no particular order; HTTP knows the wire order. */
+/** A node as a client sees it at one moment. The HTTP layer determines the order of the fields in a response. */
 export interface NodeView {
   readonly key: string
   /** Undefined for directories, and in the node of delete, compareAndDelete and expire events. */
@@ -41,7 +41,7 @@ export interface NodeView {
   readonly dir: boolean
   /** Undefined: permanent. Milliseconds since 1970. */
   readonly expirationMs: number | undefined
-  /** Remaining whole seconds, see `ttlSeconds`; 0 when permanent, and then (as for any 0) not shown. */
+  /** Remaining whole seconds (`ttlSeconds`), or 0 for a permanent node. A value of 0 is omitted from responses. */
   readonly ttlSeconds: number
   readonly modifiedIndex: number
   readonly createdIndex: number
@@ -71,7 +71,7 @@ export function makeFile(
   }
 }
 
-/** Builds a directory's record around `children`, which it shares with the record it replaces, if any. */
+/** Builds a directory node around `children`, which it shares with the node that it replaces, if any. */
 export function makeDirectory(
   key: string,
   index: number,

@@ -14,12 +14,12 @@ import type { Node } from './node.ts'
 export class PackedBuffer {
   readonly bytes: Buffer
   /** The tree's memory counter. A packed file counts by the length of its row. */
-  readonly tally: ByteCounter
+  readonly memory: ByteCounter
   end = 0
 
-  /** The system provides only the pages that get used. */
-  constructor(bytesMax: number, tally: ByteCounter) {
-    this.tally = tally
+  /** Allocates the maximum size at once. The operating system provides only the pages that get used. */
+  constructor(bytesMax: number, memory: ByteCounter) {
+    this.memory = memory
     this.bytes = Buffer.allocUnsafeSlow(bytesMax)
   }
 }
@@ -51,7 +51,7 @@ export class PackedFiles {
   /**
    * Copies rows whose names follow `prefixBytes` in their keys. Names are ASCII, and come in ascending order.
    *
-   * @returns `to`, or the first row for which there is no room.
+   * @returns `to`, or the first row that does not fit into the buffer.
    */
   add(
     { keys, keyFrom, keyTo, values, valueFrom, valueTo }: RowBlock,
@@ -72,7 +72,7 @@ export class PackedFiles {
       values.copy(bytes, valueAt, valueFrom[at], valueTo[at])
       this.#offsets.push(nameAt, valueAt, end)
       buffer.end = end
-      buffer.tally.bytes += this.#packedBytes(nameAt, end)
+      buffer.memory.bytes += this.#packedBytes(nameAt, end)
       this.#size += 1
     }
     return to
@@ -106,11 +106,11 @@ export class PackedFiles {
     if (end === TAKEN) return undefined
     this.#offsets[at + 2] = TAKEN
     this.#size -= 1
-    const { bytes, tally } = this.#buffer
+    const { bytes, memory } = this.#buffer
     // Unlike `+`, `join` makes one flat string, and the key is kept for long.
     const key = [this.#prefix, bytes.toString('latin1', this.#offsets[at], valueAt)].join('')
     const node = decodeNode(key, bytes, valueAt, end)
-    tally.bytes += nodeBytes(node) - this.#packedBytes(this.#offsets[at] as number, end)
+    memory.bytes += nodeBytes(node) - this.#packedBytes(this.#offsets[at] as number, end)
     return node
   }
 

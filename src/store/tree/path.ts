@@ -17,7 +17,7 @@ export const RESERVED_ROOT = '0'
  * `''` and `'/'` are the root.
  */
 export function cleanPath(decoded: string): string {
-  if (isClean(decoded)) return decoded
+  if (isCanonicalPath(decoded)) return decoded
   const kept: string[] = []
   for (const segment of decoded.split('/')) {
     if (segment === '' || segment === '.') continue
@@ -28,7 +28,7 @@ export function cleanPath(decoded: string): string {
 }
 
 /** True when `path` is canonical already and belongs to the keys that clients see. */
-export function isClean(path: string): boolean {
+export function isCanonicalPath(path: string): boolean {
   if (path.charCodeAt(0) !== 47) return false
   if (path.length === 1) return true
   if (path.charCodeAt(path.length - 1) === 47 || path.includes('//')) return false
@@ -68,6 +68,6 @@ export function isHiddenBelow(watchPath: string, key: string): boolean {
  * V8 stores a slice of 13 or more characters as a reference to the whole source string, so a short name in the tree could keep a large
  * request alive.
  */
-export function ownString(text: string): string {
+export function copyString(text: string): string {
   return text.length < 13 ? text : Buffer.from(text, 'utf8').toString('utf8')
 }

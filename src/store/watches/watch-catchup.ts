@@ -12,7 +12,7 @@ import type { HistoryReader, LostEvents } from '../ports.ts'
 import { TimeSlicedQueue } from './time-sliced-queue.ts'
 import type { LiveWatcher, WatchEnd, WatchRequest, WatchSource } from './watcher.ts'
 
-/** Events that a sink gets between two calls of `ready`. */
+/** Events that a watcher's sink (its callbacks) gets between two calls of `whenReady`. */
 const BATCH_EVENTS_MAX = 64
 
 /** Events scanned in one batch. */
@@ -88,7 +88,7 @@ export class WatchCatchUp {
 
   async #run(watcher: LiveWatcher): Promise<void> {
     for (;;) {
-      await watcher.request.ready?.()
+      await watcher.request.whenReady?.()
       if (this.#checkEnded(watcher)) return
       if (watcher.nextIndex < this.#source.history.memoryFrom) await this.#deliverFromDisk(watcher)
       else if (await this.#schedule(() => this.#deliverFromMemory(watcher))) return
@@ -119,7 +119,7 @@ export class WatchCatchUp {
   async #deliverFromDisk(watcher: LiveWatcher): Promise<void> {
     const { history } = this.#source
     const events = await this.#read(watcher.nextIndex)
-    if ('lostTo' in events) return history.clear(events.lostTo)
+    if ('lostUpToIndex' in events) return history.clearUpTo(events.lostUpToIndex)
     // During the read, the events may have left the window, or a snapshot may have replaced the history.
     if (this.#checkEnded(watcher) || history !== this.#source.history) return
     const { memoryFrom } = history
@@ -127,7 +127,7 @@ export class WatchCatchUp {
     for (let position = 0; position < events.length; ) {
       position = await this.#schedule(() => (watcher.ended ? position : this.#deliverBatch(watcher, events, position)))
       if (watcher.ended) return
-      if (position < events.length) await watcher.request.ready?.()
+      if (position < events.length) await watcher.request.whenReady?.()
     }
   }
 

@@ -6,7 +6,7 @@
  */
 import type { Event } from '../events/event.ts'
 import { type StoreOptions, WATCHERS_MAX_DEFAULT } from '../options.ts'
-import { gapBefore } from '../tree/index-gaps.ts'
+import { gapEndBefore } from '../tree/index-gaps.ts'
 import type { Node } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
 import { type CatchUpHub, matchesRequest, WatchCatchUp } from './watch-catchup.ts'
@@ -17,7 +17,7 @@ export type WatchResult =
   | { readonly kind: 'registered'; readonly watcher: Watcher; readonly index: number }
   /** The watch is not a stream, and its event has already happened and is in memory. Nothing was registered. */
   | { readonly kind: 'found'; readonly event: Event; readonly index: number }
-  /** Error 401: the history from `requested` on is gone in part; the oldest usable index is `oldest`. */
+  /** Error 401: some events from `requested` on are no longer in the history. The oldest usable index is `oldest`. */
   | {
       readonly kind: 'cleared'
       readonly oldest: number
@@ -41,7 +41,7 @@ export class WatchHub {
     const hub: CatchUpHub = {
       join: (watcher) => {
         this.#attach(watcher)
-        watcher.request.joined?.()
+        watcher.request.onCaughtUp?.()
       },
       deliver: (watcher, event) => this.#deliver(watcher, event),
       end: (watcher, reason) => this.#end(watcher, reason),
@@ -55,9 +55,9 @@ export class WatchHub {
   }
 
   /** How many watchers are still catching up. It scans all watchers, so use it only for diagnostics. */
-  get catchingUp(): number {
+  get catchingUpCount(): number {
     let count = 0
-    for (const { points } of this.#all) if (points === undefined) count += 1
+    for (const { trieNodes } of this.#all) if (trieNodes === undefined) count += 1
     return count
   }
 
@@ -69,8 +69,8 @@ export class WatchHub {
     if (startsInPast && since <= this.#catchUp.clearedTo()) {
       return { kind: 'cleared', oldest: this.#catchUp.clearedTo() + 1, requested: since, storeIndex }
     }
-    const gapTo = startsInPast ? gapBefore(this.#source.tree, since) : undefined
-    if (gapTo !== undefined) return { kind: 'cleared', oldest: gapTo + 1, requested: since, storeIndex }
+    const gapEnd = startsInPast ? gapEndBefore(this.#source.tree, since) : undefined
+    if (gapEnd !== undefined) return { kind: 'cleared', oldest: gapEnd + 1, requested: since, storeIndex }
     if (startsInPast && !request.stream && since >= history.memoryFrom) {
       const event = this.#find(request, since)
       if (event !== undefined) return { kind: 'found', event, index: storeIndex }
@@ -90,32 +90,32 @@ export class WatchHub {
   /**
    * Delivers an event to every live watcher that it concerns. Called while it is being applied.
    *
-   * @param removed The directory that the event took away, with all that was in it.
+   * @param removed The directory that the event removed, with its contents.
    */
   notify(event: Event, removed: Node | undefined): void {
     if (this.#root.children === undefined && this.#root.recursive === undefined) return
     const key = event.node.key
     const lastHidden = key.lastIndexOf('/_')
-    let point: WatchTrieNode = this.#root
+    let trieNode: WatchTrieNode = this.#root
     let length = 0
     for (;;) {
-      if (point.recursive !== undefined && lastHidden < length) this.#deliverAll(point.recursive, event)
+      if (trieNode.recursive !== undefined && lastHidden < length) this.#deliverAll(trieNode.recursive, event)
       const slash = key.indexOf('/', length + 1)
       const end = slash === -1 ? key.length : slash
-      const next = point.children?.get(key.slice(length + 1, end))
+      const next = trieNode.children?.get(key.slice(length + 1, end))
       if (next === undefined) return
-      point = next
+      trieNode = next
       length = end
       if (slash === -1) break
     }
-    this.#deliverHere(point, event)
-    if (removed !== undefined) this.#deliverBelow(point, removed, event)
+    this.#deliverAtNode(trieNode, event)
+    if (removed !== undefined) this.#deliverBelow(trieNode, removed, event)
   }
 
   /** Makes all live watchers catch up from `fromIndex`, after a snapshot advanced the state without notifying them. */
-  resume(fromIndex: number): void {
+  catchUpFrom(fromIndex: number): void {
     for (const watcher of this.#all) {
-      if (watcher.points === undefined || watcher.nextIndex > this.#source.storeIndex) continue
+      if (watcher.trieNodes === undefined || watcher.nextIndex > this.#source.storeIndex) continue
       watcher.nextIndex = Math.max(watcher.nextIndex, fromIndex)
       this.#detach(watcher)
       this.#catchUp.start(watcher)
@@ -129,8 +129,8 @@ export class WatchHub {
   onIndexSkipped(fromIndex: number): void {
     const { storeIndex } = this.#source
     for (const watcher of this.#all) {
-      const { points, nextIndex } = watcher
-      if (points !== undefined && nextIndex > fromIndex + 1 && nextIndex <= storeIndex) this.#end(watcher, 'cleared')
+      const { trieNodes, nextIndex } = watcher
+      if (trieNodes !== undefined && nextIndex > fromIndex + 1 && nextIndex <= storeIndex) this.#end(watcher, 'cleared')
     }
   }
 
@@ -161,22 +161,22 @@ export class WatchHub {
     const watcher: LiveWatcher = {
       request,
       nextIndex,
-      points: undefined,
+      trieNodes: undefined,
       ended: false,
       cancel: () => this.#remove(watcher),
-      position: () => (watcher.points === undefined ? watcher.nextIndex - 1 : this.#source.storeIndex),
+      position: () => (watcher.trieNodes === undefined ? watcher.nextIndex - 1 : this.#source.storeIndex),
     }
     return watcher
   }
 
-  #deliverHere(point: WatchTrieNode, event: Event): void {
-    if (point.exact !== undefined) this.#deliverAll(point.exact, event)
-    if (point.recursive !== undefined) this.#deliverAll(point.recursive, event)
+  #deliverAtNode(trieNode: WatchTrieNode, event: Event): void {
+    if (trieNode.exact !== undefined) this.#deliverAll(trieNode.exact, event)
+    if (trieNode.recursive !== undefined) this.#deliverAll(trieNode.recursive, event)
   }
 
   /** Walks the trie and the removed subtree together. It does not recurse, because clients control their depth. */
-  #deliverBelow(point: WatchTrieNode, removed: Node, event: Event): void {
-    const pending = [{ point, node: removed }]
+  #deliverBelow(trieNode: WatchTrieNode, removed: Node, event: Event): void {
+    const pending = [{ point: trieNode, node: removed }]
     for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
       const { children } = level.node
       if (level.point.children === undefined || children === undefined) continue
@@ -187,7 +187,7 @@ export class WatchHub {
         const below = watched.get(name)
         const node = children.get(name)
         if (below === undefined || node === undefined) continue
-        this.#deliverHere(below, event)
+        this.#deliverAtNode(below, event)
         if (node.children !== undefined) pending.push({ point: below, node })
       }
     }
@@ -215,7 +215,7 @@ export class WatchHub {
   #end(watcher: LiveWatcher, reason: WatchEnd): void {
     if (watcher.ended) return
     this.#remove(watcher)
-    watcher.request.closed(reason)
+    watcher.request.onClosed(reason)
   }
 
   #remove(watcher: LiveWatcher): void {
@@ -227,50 +227,50 @@ export class WatchHub {
 
   #attach(watcher: LiveWatcher): void {
     const { path, morePaths = [] } = watcher.request
-    watcher.points = [path, ...morePaths].map((each) => this.#attachAt(each, watcher))
+    watcher.trieNodes = [path, ...morePaths].map((each) => this.#attachAt(each, watcher))
   }
 
   #attachAt(path: string, watcher: LiveWatcher): WatchTrieNode {
-    let point = this.#root
+    let trieNode = this.#root
     if (path !== ROOT) {
       for (const name of path.slice(1).split('/')) {
-        point.children ??= new Map()
-        let next = point.children.get(name)
+        trieNode.children ??= new Map()
+        let next = trieNode.children.get(name)
         if (next === undefined) {
-          next = makeTrieNode(point, name)
-          point.children.set(name, next)
+          next = makeTrieNode(trieNode, name)
+          trieNode.children.set(name, next)
         }
-        point = next
+        trieNode = next
       }
     }
     if (watcher.request.recursive) {
-      point.recursive ??= new Set()
-      point.recursive.add(watcher)
+      trieNode.recursive ??= new Set()
+      trieNode.recursive.add(watcher)
     } else {
-      point.exact ??= new Set()
-      point.exact.add(watcher)
+      trieNode.exact ??= new Set()
+      trieNode.exact.add(watcher)
     }
-    return point
+    return trieNode
   }
 
   #detach(watcher: LiveWatcher): void {
-    for (const point of watcher.points ?? []) this.#detachAt(point, watcher)
-    watcher.points = undefined
+    for (const trieNode of watcher.trieNodes ?? []) this.#detachAt(trieNode, watcher)
+    watcher.trieNodes = undefined
   }
 
   #detachAt(leaf: WatchTrieNode, watcher: LiveWatcher): void {
-    let point = leaf
-    const set = watcher.request.recursive ? point.recursive : point.exact
+    let trieNode = leaf
+    const set = watcher.request.recursive ? trieNode.recursive : trieNode.exact
     set?.delete(watcher)
     if (set?.size === 0) {
-      if (watcher.request.recursive) point.recursive = undefined
-      else point.exact = undefined
+      if (watcher.request.recursive) trieNode.recursive = undefined
+      else trieNode.exact = undefined
     }
-    while (point.parent !== undefined && isUnused(point)) {
-      const parent: WatchTrieNode = point.parent
-      parent.children?.delete(point.name)
+    while (trieNode.parent !== undefined && isUnused(trieNode)) {
+      const parent: WatchTrieNode = trieNode.parent
+      parent.children?.delete(trieNode.name)
       if (parent.children?.size === 0) parent.children = undefined
-      point = parent
+      trieNode = parent
     }
   }
 }
@@ -279,6 +279,6 @@ function makeTrieNode(parent: WatchTrieNode | undefined, name: string): WatchTri
   return { parent, name, children: undefined, exact: undefined, recursive: undefined }
 }
 
-function isUnused(point: WatchTrieNode): boolean {
-  return point.children === undefined && point.exact === undefined && point.recursive === undefined
+function isUnused(trieNode: WatchTrieNode): boolean {
+  return trieNode.children === undefined && trieNode.exact === undefined && trieNode.recursive === undefined
 }

@@ -9,7 +9,7 @@ import type { Keyspace } from '../tree/keyspace.ts'
 export type WatchEnd =
   /** Its sink reported that it was ready, but accepted no event. */
   | 'overflow'
-  /** It was catching up and the events that it needed left the window, or its index was skipped. */
+  /** It was catching up and the events that it needed were dropped from the history, or its index was skipped. */
   | 'cleared'
   /** The disk could not be read for it. */
   | 'failed'
@@ -23,7 +23,7 @@ export interface WatchRequest {
   /** Further paths. An event that concerns several of them comes once. */
   readonly morePaths?: readonly string[]
   readonly recursive: boolean
-  /** False: one event, then the watcher is gone without `closed`. */
+  /** If false, the watcher receives one event and then ends, without a call of `onClosed`. */
   readonly stream: boolean
   /** `waitIndex`: events with this store index or a later one. 0: what happens from now on. */
   readonly since: number | bigint
@@ -34,20 +34,20 @@ export interface WatchRequest {
    * index. It closes with 'overflow' if the sink accepts nothing although it was ready.
    */
   deliver(event: Event): boolean
-  /** The watcher ended and not by `cancel`. At most once, and nothing follows. */
-  closed(reason: WatchEnd): void
+  /** Called when the watcher ends for a reason other than `cancel`. It is called at most once, and no event follows. */
+  onClosed(reason: WatchEnd): void
   /**
    * Called while catching up, before each batch of at most 64 events. Returns undefined if the sink can accept a batch, otherwise a promise
    * that resolves when it can. Without it the sink is always ready. A waiting watcher costs only its cursor.
    */
-  ready?(): Promise<void> | undefined
+  whenReady?(): Promise<void> | undefined
   /** Called when the watcher has caught up, and receives live events. */
-  joined?(): void
+  onCaughtUp?(): void
 }
 
 /** One registered watcher. */
 export interface Watcher {
-  /** Ends it; `closed` is not called. Safe to call again, or late. */
+  /** Ends the watcher without calling `onClosed`. It is safe to call this after the watcher has ended. */
   cancel(): void
   /** The store index up to which the watcher has received all events. Do not call it during a delivery. */
   position(): number
@@ -75,6 +75,6 @@ export interface LiveWatcher extends Watcher {
   /** The lowest store index that it still needs. It rises past every delivered event, so that none is delivered twice. */
   nextIndex: number
   /** Its trie nodes, one for each path. Undefined while it catches up, and once it has ended. */
-  points: readonly WatchTrieNode[] | undefined
+  trieNodes: readonly WatchTrieNode[] | undefined
   ended: boolean
 }

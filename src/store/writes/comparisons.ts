@@ -11,11 +11,11 @@ import { ROOT } from '../tree/path.ts'
 import { successOf, withNewValue } from './writes.ts'
 
 /**
- * PUT with prevIndex or prevValue: replaces value and TTL when the comparison holds, and keeps `createdIndex`.
+ * PUT with prevIndex or prevValue: replaces value and TTL when the comparison holds, and keeps `createdIndex`. The errors are:
  *
- * - 107: the root.
- * - 100: there is nothing; 104: a file is in the way.
- * - 102: a directory.
+ * - 107: the path is the root.
+ * - 100: the key does not exist; 104: an ancestor is a file.
+ * - 102: the node is a directory.
  * - 101: the comparison fails.
  */
 export function compareAndSwap(tree: Keyspace, command: CompareAndSwapCommand, clockMs: number): Outcome {
@@ -28,7 +28,7 @@ export function compareAndSwap(tree: Keyspace, command: CompareAndSwapCommand, c
   const difference = compare(old, command.prevIndex, command.prevValue)
   if (difference !== undefined) return tree.fail(ErrorCode.compareFailed, difference)
 
-  const index = tree.advance()
+  const index = tree.incrementIndex()
   const prevNode = viewNode(old, clockMs)
   const node = withNewValue(old, command, index, clockMs)
   tree.put(cursor, path, node, index, refresh)
@@ -36,10 +36,10 @@ export function compareAndSwap(tree: Keyspace, command: CompareAndSwapCommand, c
 }
 
 /**
- * DELETE with prevIndex or prevValue: removes the file when the comparison holds.
+ * DELETE with prevIndex or prevValue: removes the file when the comparison holds. The errors are:
  *
- * - 100: there is nothing; 104: a file is in the way.
- * - 102: a directory; for the root without a cause.
+ * - 100: the key does not exist; 104: an ancestor is a file.
+ * - 102: the node is a directory. For the root, the error has no cause.
  * - 101: the comparison fails.
  */
 export function compareAndDelete(tree: Keyspace, command: CompareAndDeleteCommand, clockMs: number): Outcome {
@@ -51,8 +51,8 @@ export function compareAndDelete(tree: Keyspace, command: CompareAndDeleteComman
   const difference = compare(old, command.prevIndex, command.prevValue)
   if (difference !== undefined) return tree.fail(ErrorCode.compareFailed, difference)
 
-  const index = tree.advance()
-  tree.take(cursor)
+  const index = tree.incrementIndex()
+  tree.remove(cursor)
   return successOf(makeEvent(index, 'compareAndDelete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
 }
 

@@ -39,7 +39,7 @@ export function checkCondition(tree: Keyspace, condition: KeyCondition): Command
 
 /** Describes a change at or below `node` after `index`, if there was one. It does not name the changed key, which could be hidden. */
 function describeChangeAfter(tree: Keyspace, node: Node, index: number): string | undefined {
-  // The root has no row in which it could note removals.
+  // The root is not stored, so it cannot record the index of a removal.
   const newest = node.key === ROOT ? tree.storeIndex : Math.max(node.modifiedIndex, node.children?.newestIndex ?? 0)
   // Before the feature level was raised, removals were not recorded. So an older `newestIndex` may belong to a removed key, and differ
   // between members.

@@ -14,7 +14,7 @@ type CountedKind = Extract<
 
 /** Counts the outcome of a command. */
 export function countOutcome(counters: Counters, kind: CountedKind, outcome: Outcome): void {
-  const success = outcome.ok || countsAsSuccess(kind, outcome.code)
+  const success = outcome.ok || countsAsSuccessInEtcd(kind, outcome.code)
   switch (kind) {
     case 'set':
       if (success) counters.setsSuccess += 1
@@ -49,7 +49,7 @@ export function statsJson(counters: Counters, watchers: number): StoreStatsJson 
   return { ...counters, watchers }
 }
 
-function countsAsSuccess(kind: CountedKind, code: ErrorCode): boolean {
+function countsAsSuccessInEtcd(kind: CountedKind, code: ErrorCode): boolean {
   switch (kind) {
     case 'delete':
     case 'compareAndSwap':

@@ -16,7 +16,7 @@ import type { Node } from '../tree/node.ts'
 import { parentPath } from '../tree/path.ts'
 import { countOutcome } from './counters.ts'
 import { expire } from './removals.ts'
-import { changeKey, dryRunTransaction } from './transaction.ts'
+import { applyKeyCommand, dryRunTransaction } from './transaction.ts'
 
 /** @param removed The node that the event removed, if it may have been a directory. */
 type EventListener = (event: Event, removed: Node | undefined) => void
@@ -29,7 +29,7 @@ export class KeyWrites {
   readonly #clockMs: number
   readonly #level: number
   readonly #onEvent: EventListener
-  #contents: RemovedContents | undefined
+  #removedContents: RemovedContents | undefined
 
   constructor(tree: Keyspace, counters: Counters, clockMs: number, level: number, onEvent: EventListener) {
     this.#tree = tree
@@ -39,17 +39,17 @@ export class KeyWrites {
     this.#onEvent = onEvent
   }
 
-  change(command: WithAuthorship<KeyCommand>): Outcome {
+  applyWrite(command: WithAuthorship<KeyCommand>): Outcome {
     const removed = this.#removedBy(command)
     const outcome = this.#applyChange(command)
     if (outcome.ok) this.#emit(outcome.event, removed, command.by)
     return outcome
   }
 
-  transact(command: WithAuthorship<TransactionCommand>): Outcome {
+  applyTransaction(command: WithAuthorship<TransactionCommand>): Outcome {
     const failure = dryRunTransaction(this.#tree, command, this.#clockMs)
     if (failure !== undefined) return failure
-    const { changes, note, by = { timeMs: 0, author: '' } } = command
+    const { changes, note, by: authorship = { timeMs: 0, author: '' } } = command
     const firstIndex = this.#tree.storeIndex + 1
     const removed: (Node | undefined)[] = []
     const events = changes.map((change) => {
@@ -60,16 +60,19 @@ export class KeyWrites {
     })
     const visible = events.filter(({ refresh }) => !refresh)
     const counts = { firstIndex, lastIndex: this.#tree.storeIndex, eventCount: visible.length }
-    const metadata = { ...by, transaction: { ...counts, isLasting: visible.some(changesPermanentKey), note } }
+    const metadata = {
+      ...authorship,
+      transaction: { ...counts, changesPermanentKey: visible.some(changesPermanentKey), note },
+    }
     for (const [at, event] of events.entries()) this.#emit(event, removed[at], metadata)
     return { ok: true, event: events.at(-1) as Event, events }
   }
 
-  expire(by: Authorship | undefined): void {
+  expire(authorship: Authorship | undefined): void {
     expire(this.#tree, this.#clockMs, (event, node) => {
       this.#counters.expireCount += 1
-      this.#touch(event)
-      this.#emit(event, node, by)
+      this.#touchDirectory(event)
+      this.#emit(event, node, authorship)
     })
   }
 
@@ -78,13 +81,13 @@ export class KeyWrites {
   }
 
   #applyChange(command: KeyCommand): Outcome {
-    const outcome = changeKey(this.#tree, command, this.#clockMs)
+    const outcome = applyKeyCommand(this.#tree, command, this.#clockMs)
     countOutcome(this.#counters, command.kind, outcome)
-    if (outcome.ok) this.#touch(outcome.event)
+    if (outcome.ok) this.#touchDirectory(outcome.event)
     return outcome
   }
 
-  #touch(event: Event): void {
+  #touchDirectory(event: Event): void {
     // Replaying entries from below this feature level must produce the same tree as when they were first applied.
     if (this.#level < FeatureLevel.transactions) return
     if (isRemoval(event)) this.#tree.touch(parentPath(event.node.key), event.index)
@@ -99,8 +102,8 @@ export class KeyWrites {
 
   #withContents(metadata: EventMetadata, directory: Node): EventMetadata {
     if (directory.deadlineMs !== 0) return metadata
-    this.#contents ??= new RemovedContents()
-    const removed = this.#contents.collect(directory)
+    this.#removedContents ??= new RemovedContents()
+    const removed = this.#removedContents.collect(directory)
     return removed === undefined ? metadata : { ...metadata, removed }
   }
 }

@@ -11,12 +11,12 @@ import { ROOT } from '../tree/path.ts'
 import { successOf } from './writes.ts'
 
 /**
- * DELETE without conditions.
+ * DELETE without conditions. The errors are:
  *
- * - 107: the root.
- * - 100: there is nothing; 104: a file is in the way.
- * - 102: a directory, and neither `dir` nor `recursive`.
- * - 108: a directory that is not empty, and not `recursive`. Hidden children count.
+ * - 107: the path is the root.
+ * - 100: the key does not exist; 104: an ancestor is a file.
+ * - 102: the node is a directory, and neither `dir` nor `recursive` is set.
+ * - 108: the directory is not empty, and `recursive` is not set. Hidden children count.
  */
 export function remove(tree: Keyspace, command: DeleteCommand, clockMs: number): Outcome {
   const { path, recursive } = command
@@ -29,8 +29,8 @@ export function remove(tree: Keyspace, command: DeleteCommand, clockMs: number):
     if (old.children.size > 0) return tree.fail(ErrorCode.directoryNotEmpty, old.key)
   }
 
-  const index = tree.advance()
-  tree.take(cursor)
+  const index = tree.incrementIndex()
+  tree.remove(cursor)
   return successOf(makeEvent(index, 'delete', viewRemoved(old, index), viewNode(old, clockMs), false, false))
 }
 
@@ -42,10 +42,10 @@ export function remove(tree: Keyspace, command: DeleteCommand, clockMs: number):
  */
 export function expire(tree: Keyspace, clockMs: number, onEvent: (event: Event, node: Node) => void): void {
   for (let count = 0; count < EXPIRED_COUNT_MAX; count += 1) {
-    const node = tree.dueAt(clockMs)
+    const node = tree.firstExpiredAt(clockMs)
     if (node === undefined) return
-    const index = tree.advance()
-    tree.take(tree.walk(node.key))
+    const index = tree.incrementIndex()
+    tree.remove(tree.walk(node.key))
     onEvent(makeEvent(index, 'expire', viewRemoved(node, index), viewNode(node, clockMs), false, false), node)
   }
 }

@@ -9,22 +9,25 @@ import type { Keyspace } from '../tree/keyspace.ts'
 import { type Node, withRenewedTtl } from '../tree/node.ts'
 import { deadlineOf } from './writes.ts'
 
-/** A key without a TTL stays permanent, because a user wrote it that way on purpose. */
+/**
+ * Skips renewals whose authorization has changed (`fence.ts`). A key without a TTL stays permanent, because a user wrote it that way on
+ * purpose.
+ */
 export function renew(
   tree: Keyspace,
   counters: Counters,
   { renewals }: RenewCommand,
   clockMs: number,
   passesFence: (fence: Fence | undefined) => boolean,
-): Required<Pick<Success, 'found' | 'fenced'>> {
-  const fenced = new Set<number>()
-  const found: (Node | undefined)[] = []
+): Required<Pick<Success, 'renewedNodes' | 'rejectedRenewals'>> {
+  const rejectedRenewals = new Set<number>()
+  const renewedNodes: (Node | undefined)[] = []
   let index = 0
   for (let position = 0; position < renewals.length; position += 1) {
     const { ttl, paths, fence } = renewals[position] as Renewal
     if (!passesFence(fence)) {
-      fenced.add(position)
-      for (const _ of paths) found.push(undefined)
+      rejectedRenewals.add(position)
+      for (const _ of paths) renewedNodes.push(undefined)
       continue
     }
     const deadlineMs = deadlineOf(ttl, clockMs)
@@ -32,13 +35,13 @@ export function renew(
       const cursor = tree.walk(path)
       const old = cursor.node
       if (old !== undefined && old.deadlineMs !== 0) {
-        index ||= tree.advance()
+        index ||= tree.incrementIndex()
         // Counted as an update, like the refresh that it replaces, so that graphs of updates still show the agents.
         counters.updateSuccess += 1
         tree.renew(cursor, withRenewedTtl(old, index, deadlineMs, ttl.expirationMs))
       }
-      found.push(cursor.node)
+      renewedNodes.push(cursor.node)
     }
   }
-  return { found, fenced }
+  return { renewedNodes, rejectedRenewals }
 }

@@ -17,7 +17,7 @@ import { remove } from './removals.ts'
 import { create, set, update } from './writes.ts'
 
 /** Carries out one write of a client. */
-export function changeKey(tree: Keyspace, command: KeyCommand, clockMs: number): Outcome {
+export function applyKeyCommand(tree: Keyspace, command: KeyCommand, clockMs: number): Outcome {
   switch (command.kind) {
     case 'set':
       return set(tree, command, clockMs)
@@ -46,7 +46,7 @@ export function dryRunTransaction(
   }
   const copy = copyAffectedNodes(tree, command.changes)
   for (const [position, change] of command.changes.entries()) {
-    const outcome = changeKey(copy, change, clockMs)
+    const outcome = applyKeyCommand(copy, change, clockMs)
     if (!outcome.ok) return { ...outcome, storeIndex: tree.storeIndex, part: { list: 'changes', position } }
   }
   return undefined

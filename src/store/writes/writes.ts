@@ -19,22 +19,22 @@ export function deadlineOf(ttl: Ttl | undefined, clockMs: number): number {
 }
 
 /**
- * PUT without conditions: creates the node, or replaces the file that is there. A file becomes a directory when `dir`.
+ * PUT without conditions: creates the node, or replaces the existing file. With `dir`, a file becomes a directory. The errors are:
  *
- * - 102: a directory is there.
- * - 104: a file is in the way.
- * - 107: the root.
- * - 100: with `refresh`, there is nothing.
+ * - 102: the node is a directory.
+ * - 104: an ancestor is a file.
+ * - 107: the path is the root.
+ * - 100: `refresh` is set, and the key does not exist.
  */
 export function set(tree: Keyspace, command: SetCommand, clockMs: number): Outcome {
   const { path, refresh } = command
   const cursor = tree.walk(path)
   const old = cursor.node
-  if (cursor.blocked !== undefined || (refresh && old === undefined)) return tree.lookupFailure(cursor, path)
+  if (cursor.blockingFile !== undefined || (refresh && old === undefined)) return tree.lookupFailure(cursor, path)
   if (path === ROOT) return tree.fail(ErrorCode.rootReadOnly, ROOT)
   if (old?.dir === true) return tree.fail(ErrorCode.notFile, old.key)
 
-  const index = tree.advance()
+  const index = tree.incrementIndex()
   const ttl = plausibleTtl(command.ttl)
   const prevNode = old === undefined ? undefined : viewNode(old, clockMs)
   // As in etcd, a refresh creates the key anew, and with `dir` turns it into a directory.
@@ -47,21 +47,21 @@ export function set(tree: Keyspace, command: SetCommand, clockMs: number): Outco
 }
 
 /**
- * PUT with prevExist=false, or POST: creates a node that must not exist; for POST a child of `path`, named by the store
- * index it gets, in 20 digits.
+ * PUT with prevExist=false, or POST: creates a node that must not exist. A POST creates a child of `path`, whose name is its store index in
+ * 20 digits. The errors are:
  *
- * - 105: something is there.
- * - 104: a file is in the way; for POST also when `path` is one.
- * - 107: the root (not for POST).
+ * - 105: the key already exists.
+ * - 104: an ancestor is a file, or for POST `path` itself.
+ * - 107: the path is the root (not for POST).
  */
 export function create(tree: Keyspace, command: CreateCommand, clockMs: number): Outcome {
   const path = command.inOrder ? childPath(command.path, String(tree.storeIndex + 1).padStart(20, '0')) : command.path
   if (path === ROOT) return tree.fail(ErrorCode.rootReadOnly, ROOT)
   const cursor = tree.walk(path)
-  if (cursor.blocked !== undefined) return tree.lookupFailure(cursor, path)
+  if (cursor.blockingFile !== undefined) return tree.lookupFailure(cursor, path)
   if (cursor.node !== undefined) return tree.fail(ErrorCode.keyExists, cursor.node.key)
 
-  const index = tree.advance()
+  const index = tree.incrementIndex()
   const node = makeNode(path, command.dir, command.value, index, plausibleTtl(command.ttl), clockMs)
   tree.put(cursor, path, node, index)
   return successOf(makeEvent(index, 'create', viewNode(node, clockMs), undefined, true, false))
@@ -84,7 +84,7 @@ export function update(tree: Keyspace, command: UpdateCommand, clockMs: number):
   if (old === undefined) return tree.lookupFailure(cursor, path)
   if (old.dir && command.value !== '') return tree.fail(ErrorCode.notFile, old.key)
 
-  const index = tree.advance()
+  const index = tree.incrementIndex()
   const prevNode = viewNode(old, clockMs)
   const node = withNewValue(old, command, index, clockMs)
   tree.put(cursor, path, node, index, command.refresh)

@@ -3,8 +3,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Listener } from '../../../src/agents/ambassador/listener.ts'
-import { resolveServing, type ServingOptions } from '../../../src/agents/ambassador/settings.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { type ForwardingOptions, resolveForwardingOptions } from '../../../src/agents/ambassador/settings.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -49,11 +49,11 @@ const greet = (name: string) => (socket: Socket) => {
   socket.on('end', () => socket.end()).resume()
 }
 
-async function open(options: ServingOptions = {}, ...instances: readonly ServiceInstance[]): Promise<Listener> {
+async function open(options: ForwardingOptions = {}, ...instances: readonly ServiceInstance[]): Promise<Listener> {
   const listener = new Listener(
     { service: 'api', listen: { host: '127.0.0.1', port: 0 } },
-    resolveServing({ connectMs: 500, waitMs: 5_000, ...options }),
-    SILENT,
+    resolveForwardingOptions({ connectMs: 500, waitMs: 5_000, ...options }),
+    SILENT_LOG,
   )
   await listener.open()
   onTestFinished(() => listener.close(0))
@@ -62,7 +62,7 @@ async function open(options: ServingOptions = {}, ...instances: readonly Service
 }
 
 function list(listener: Listener, ...instances: readonly ServiceInstance[]): void {
-  listener.replace({ name: 'api', instances, index: 1, stale: false })
+  listener.setInstances({ name: 'api', instances, index: 1, stale: false })
 }
 
 function consumer(listener: Listener): Socket {
@@ -173,7 +173,7 @@ describe('failover between instances', () => {
     const listener = await open({}, at('a', await deadPort()), b.instance)
     for (let each = 0; each < 4; each += 1) expect(await ask(listener, 'hi')).toBe('b heard hi')
     expect(listener.counts).toMatchObject({ retried: 1, abandoned: 0 })
-    expect([...listener.pool.backends].map(({ id, failed }) => [id, failed])).toEqual([
+    expect([...listener.pool.backends].map(({ id, failureCount }) => [id, failureCount])).toEqual([
       ['a', 1],
       ['b', 0],
     ])
@@ -192,7 +192,7 @@ describe('failover between instances', () => {
   test('holds the connection while all instances fail, then routes it to a newly listed one', async () => {
     const listener = await open({ connectMs: 50 }, at('a', await deadPort()))
     const answer = ask(listener, 'hi')
-    await eventually('it to wait', () => listener.waiting === 1)
+    await eventually('it to wait', () => listener.waitingConnections === 1)
     const b = await instanceOf('b', echo('b'))
     list(listener, b.instance)
     expect(await answer).toBe('b heard hi')
@@ -210,10 +210,10 @@ describe('failover between instances', () => {
     await new Promise((done) => a.server.close(done))
     const listener = await open({ waitMs: 10_000 }, at('a', port))
     const answer = ask(listener, 'hi')
-    await eventually('a failure', () => ([...listener.pool.backends][0]?.failed ?? 0) > 0)
+    await eventually('a failure', () => ([...listener.pool.backends][0]?.failureCount ?? 0) > 0)
     await new Promise<void>((done) => a.server.listen(port, '127.0.0.1', done))
     expect(await answer).toBe('a heard hi')
-    expect([...listener.pool.backends][0]).toMatchObject({ failuresInRow: 0, taken: 1 })
+    expect([...listener.pool.backends][0]).toMatchObject({ consecutiveFailures: 0, taken: 1 })
   })
 })
 
@@ -221,7 +221,7 @@ describe('a listener that has not yet received the instance list', () => {
   test('holds connections until an instance is listed', async () => {
     const listener = await open()
     const answer = ask(listener, 'hi')
-    await eventually('it to wait', () => listener.waiting === 1)
+    await eventually('it to wait', () => listener.waitingConnections === 1)
     const a = await instanceOf('a', echo('a'))
     list(listener, a.instance)
     expect(await answer).toBe('a heard hi')
@@ -230,9 +230,9 @@ describe('a listener that has not yet received the instance list', () => {
   test('releases the waiting connection of a disconnected consumer by the time waitMs expires', async () => {
     const listener = await open({ waitMs: 100 })
     const socket = consumer(listener)
-    await eventually('it to wait', () => listener.waiting === 1)
+    await eventually('it to wait', () => listener.waitingConnections === 1)
     socket.resetAndDestroy()
-    await eventually('it to be over', () => listener.connections === 0 && listener.waiting === 0)
+    await eventually('it to be over', () => listener.connections === 0 && listener.waitingConnections === 0)
   })
 })
 
@@ -311,8 +311,8 @@ describe('listener limits, startup and shutdown', () => {
     const listener = await open()
     const other = new Listener(
       { service: 'api', listen: { host: '127.0.0.1', port: listener.address.port } },
-      resolveServing({}),
-      SILENT,
+      resolveForwardingOptions({}),
+      SILENT_LOG,
     )
     await expect(other.open()).rejects.toMatchObject({ code: 'MUSTER_AMBASSADOR_LISTEN' })
   })

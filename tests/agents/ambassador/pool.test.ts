@@ -1,8 +1,8 @@
 /** Tests how the ambassador's pool picks the backend for the next connection. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Backend, Pool } from '../../../src/agents/ambassador/pool.ts'
-import type { Balance } from '../../../src/agents/ambassador/settings.ts'
+import { type Backend, BackendPool } from '../../../src/agents/ambassador/pool.ts'
+import type { BalanceAlgorithm } from '../../../src/agents/ambassador/settings.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 
 const PROBE_MS = 100
@@ -12,14 +12,14 @@ function instance(id: string, more: Partial<ServiceInstance> = {}): ServiceInsta
   return makeInstance({ name: 'api', id, host: `${id}.local`, port: 80, ttl: 30, weight: 1, ...more })
 }
 
-function poolOf(balance: Balance, ...instances: readonly ServiceInstance[]): Pool {
-  const pool = new Pool(balance, 10_000)
+function poolOf(balance: BalanceAlgorithm, ...instances: readonly ServiceInstance[]): BackendPool {
+  const pool = new BackendPool(balance, 10_000)
   pool.replace(instances)
   return pool
 }
 
 /** Ids of the next choices; the connections stay. */
-function choices(pool: Pool, count: number, nowMs = 0): string {
+function choices(pool: BackendPool, count: number, nowMs = 0): string {
   return Array.from({ length: count }, () => pool.choose(nowMs, NOBODY, PROBE_MS)?.id ?? '-').join('')
 }
 
@@ -54,7 +54,7 @@ describe('least-connections balancing', () => {
     const pool = poolOf('least', instance('a', { weight: 2 }), instance('b'))
     expect(choices(pool, 6).split('').toSorted().join('')).toBe('aaaabb')
     const backends = [...pool.backends]
-    for (const backend of backends) while (backend.active > 1) pool.release(backend)
+    for (const backend of backends) while (backend.activeConnections > 1) pool.release(backend)
     expect(choices(pool, 1)).toBe('a')
   })
 })
@@ -105,7 +105,7 @@ describe('replacing the instance list', () => {
     pool.replace([instance('b')])
     expect(choices(pool, 2)).toBe('bb')
     const gone = [...pool.backends].find(({ id }) => id === 'a')
-    expect(gone).toMatchObject({ isListed: false, active: 1 })
+    expect(gone).toMatchObject({ isListed: false, activeConnections: 1 })
     if (gone !== undefined) pool.release(gone)
     expect([...pool.backends].map(({ id }) => id)).toEqual(['b'])
   })

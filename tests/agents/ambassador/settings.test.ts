@@ -1,21 +1,25 @@
 /** Tests the parsing and validation of the ambassador's listener arguments and options. */
 import { describe, expect, test } from 'vitest'
-import { parseListen, parseListeners, resolveServing } from '../../../src/agents/ambassador/settings.ts'
+import {
+  parseListenAddress,
+  parseListeners,
+  resolveForwardingOptions,
+} from '../../../src/agents/ambassador/settings.ts'
 
 const BAD = expect.objectContaining({ code: 'MUSTER_AMBASSADOR_BAD_SETTINGS' })
 
 describe('listen addresses', () => {
   test('parses HOST:PORT, and defaults to 127.0.0.1 when only a port is given', () => {
-    expect(parseListen(':5432')).toEqual({ host: '127.0.0.1', port: 5432 })
-    expect(parseListen('0')).toEqual({ host: '127.0.0.1', port: 0 })
-    expect(parseListen('0.0.0.0:80')).toEqual({ host: '0.0.0.0', port: 80 })
-    expect(parseListen('[::1]:80')).toEqual({ host: '::1', port: 80 })
+    expect(parseListenAddress(':5432')).toEqual({ host: '127.0.0.1', port: 5432 })
+    expect(parseListenAddress('0')).toEqual({ host: '127.0.0.1', port: 0 })
+    expect(parseListenAddress('0.0.0.0:80')).toEqual({ host: '0.0.0.0', port: 80 })
+    expect(parseListenAddress('[::1]:80')).toEqual({ host: '::1', port: 80 })
   })
 
   test.each(['', 'x', '1.2.3.4', 'a:b', ':65536', '::1:80', '[::1]', 'a b:80', 'a:80/x'])(
     'rejects the invalid address %j',
     (text) => {
-      expect(() => parseListen(text)).toThrow(BAD)
+      expect(() => parseListenAddress(text)).toThrow(BAD)
     },
   )
 })
@@ -39,12 +43,12 @@ describe('listener arguments', () => {
 })
 
 test('timeouts and limits have defaults, and invalid values are rejected', () => {
-  expect(resolveServing({})).toEqual({
+  expect(resolveForwardingOptions({})).toEqual({
     balance: 'round-robin',
     connectMs: 2_000,
     waitMs: 3_000,
     drainMs: 60_000,
-    restMsMax: 10_000,
+    backoffMsMax: 10_000,
     connectionsMax: 4_096,
   })
   for (const options of [
@@ -52,8 +56,8 @@ test('timeouts and limits have defaults, and invalid values are rejected', () =>
     { waitMs: -1 },
     { drainMs: 1e12 },
     { connectionsMax: 0 },
-    { restMsMax: 0.5 },
+    { backoffMsMax: 0.5 },
   ]) {
-    expect(() => resolveServing(options)).toThrow(BAD)
+    expect(() => resolveForwardingOptions(options)).toThrow(BAD)
   }
 })

@@ -16,7 +16,7 @@ test('writes only the keys that differ, and keeps keys that are not in the file'
   const { client, stored } = await startChanges()
   await put(client, 'a: 1\n_b: 2\nc: {d: 3}\ne: {}')
   const { plan } = await compare(client, wanted('a: 1\n_b: 2\nc: {f: 4}'), false)
-  expect(plan).toMatchObject({ changes: [{ key: '/app/c/f', value: '4' }], extraCount: 1 })
+  expect(plan).toMatchObject({ changes: [{ key: '/app/c/f', value: '4' }], storeOnlyCount: 1 })
   await put(client, 'a: 5')
   expect(stored()).toEqual({
     ...SHAPE,

@@ -1,7 +1,7 @@
 /** Tests that instance records are watched, so a change is picked up without a DNS query and without an address change. */
 import { expect, onTestFinished, test } from 'vitest'
 import { FollowedServices } from '../../../src/agents/dns/followed-services.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { instanceKeys } from '../../support/consul-rig.ts'
 import { startHttp } from '../../support/http-member.ts'
@@ -19,7 +19,7 @@ test.each([
     const write = (keys) => keys.map(({ path, value }) => member.apply(command.set(path, value)))
     for (let at = 0; at < count; at += 1) write(instanceKeys(`s${at}`, 'a', { tags: ['old'] }))
     const over = new AbortController()
-    const services = new FollowedServices('/services', { client, log: SILENT, signal: over.signal }, () => {})
+    const services = new FollowedServices('/services', { client, log: SILENT_LOG, signal: over.signal }, () => {})
     onTestFinished(async () => {
       over.abort()
       await services.done

@@ -8,7 +8,7 @@ import { Forwarder } from '../../../src/agents/dns/forward.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { askUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
 import { startDns } from '../../support/dns-server.ts'
 
@@ -86,7 +86,7 @@ test('refuses clients outside forwardFor, and returns SERVFAIL only when every u
       zone,
       forwarder,
       settings: resolveDnsSettings({ forwardFor: 'private' }),
-      log: SILENT,
+      log: SILENT_LOG,
     })
     const reply = await server.respond(questionPacket('db.example.test', 'A'), from, false)
     if (reply === undefined) throw new Error('no answer')
@@ -117,7 +117,7 @@ test.each([
     zone: { domainOf() {} },
     forwarder,
     settings: resolveDnsSettings(flags),
-    log: SILENT,
+    log: SILENT_LOG,
   })
   const reply = await responder.respond(questionPacket(name, 'A'), from, false, '172.17.0.2')
   expect(reply === 'forwarded' ? reply : decode(reply).rcode).toBe(expected)

@@ -7,7 +7,7 @@ import { startStoreWire } from '../../support/store-wire.ts'
 const PATH = '/skydns/local/_tcp'
 
 function folderOf(value: string) {
-  return { folders: new Map(), values: new Map([['a', value]]) }
+  return { subdirectories: new Map(), values: new Map([['a', value]]) }
 }
 
 async function rig(freshMs: number) {
@@ -15,7 +15,7 @@ async function rig(freshMs: number) {
   const over = new AbortController()
   onTestFinished(() => over.abort())
   let changes = 0
-  const options = { client: wire.client, signal: over.signal, freshMs, onChange: () => (changes += 1) }
+  const options = { client: wire.client, signal: over.signal, refreshAfterMs: freshMs, onChange: () => (changes += 1) }
   return { ...wire, hidden: new HiddenDirectories(options), changes: () => changes }
 }
 

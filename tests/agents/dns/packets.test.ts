@@ -5,11 +5,11 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Forwarder } from '../../../src/agents/dns/forward.ts'
 import { parseQuestion } from '../../../src/agents/dns/question.ts'
-import { recordBytes } from '../../../src/agents/dns/record.ts'
+import { encodeRecord } from '../../../src/agents/dns/record.ts'
 import { RecordSet } from '../../../src/agents/dns/record-set.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { askUdp, overTcp, overUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
 import { cases } from '../../support/search.ts'
 
@@ -95,11 +95,11 @@ test('ignores responses, and returns NOTIMP for other opcodes and BADVERS for ot
 /** Answers as a server would whose every name has an answer of 64 KiB. */
 function responder(): Responder {
   const records = Array.from({ length: 4_000 }, (_, at) => ({
-    bytes: recordBytes({ type: 'A', name: '.', ttl: 1, data: `10.0.${at >> 8}.${at & 255}` }),
+    bytes: encodeRecord({ type: 'A', name: '.', ttl: 1, data: `10.0.${at >> 8}.${at & 255}` }),
   }))
   const answer = { rcode: 0, sets: [new RecordSet(records)] }
   const zone: Pick<Zone, 'domainOf' | 'resolve'> = { domainOf: () => 'muster', resolve: () => answer }
-  return new Responder({ zone: zone as Zone, forwarder: new Forwarder([]), log: { ...SILENT, warn: fail } })
+  return new Responder({ zone: zone as Zone, forwarder: new Forwarder([]), log: { ...SILENT_LOG, warn: fail } })
 }
 
 function fail(fields: object): never {

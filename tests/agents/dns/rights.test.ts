@@ -1,10 +1,10 @@
 /** Tests that, with authentication enabled, DNS answers reveal only the keys that the DNS server's user may read. */
 
 import { expect, onTestFinished, test } from 'vitest'
-import { followedStore } from '../../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { MusterClient as AnyClient } from '../../../src/entry/client.ts'
 import { resolverAt } from '../../support/dns-rig.ts'
@@ -26,7 +26,7 @@ test('resolves only names that its user may read; without a login it resolves no
   const found = async (client: MusterClient, name: string): Promise<string> => {
     const server = await DnsServer.open(
       resolveDnsSettings({ listen: '127.0.0.1:0' }),
-      followedStore(client, '/services', log),
+      createFollowedStore(client, '/services', log),
       log,
     )
     onTestFinished(() => server.close())
@@ -47,8 +47,8 @@ test('stops resolving a service once its user loses read permission', async () =
   await root.set('/services/web/a', '10.0.0.5:80')
   const server = await DnsServer.open(
     resolveDnsSettings({ listen: '127.0.0.1:0' }),
-    followedStore(as('al:a'), '/services', SILENT),
-    SILENT,
+    createFollowedStore(as('al:a'), '/services', SILENT_LOG),
+    SILENT_LOG,
   )
   onTestFinished(() => server.close())
   const resolver = resolverAt(server.addresses[0]?.port ?? 0)

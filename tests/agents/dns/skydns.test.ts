@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { findSkydns } from '../../../src/agents/dns/skydns.ts'
 import type { NodeJson } from '../../../src/client/keys/node.ts'
-import { foldersOf, ViewTree } from '../../../src/client/watch/view.ts'
+import { directoryTreeOf, ViewTree } from '../../../src/client/watch/view.ts'
 import { startDnsRig } from '../../support/dns-rig.ts'
 
 /** Records by their paths below `/skydns/local/skydns`. */
@@ -13,7 +13,7 @@ function treeOf(records: Readonly<Record<string, object | string>>) {
     const node: NodeJson = { key: `/skydns/local/skydns/${path}`, value, createdIndex: 1, modifiedIndex: 1 }
     view.apply({ action: 'set', node })
   }
-  return foldersOf('/skydns', view.nodes)
+  return directoryTreeOf('/skydns', view.nodes)
 }
 
 /** `host:weight` of each, in order; undefined: no such name. */
@@ -73,7 +73,7 @@ test('TargetStrip also applies to host names, and an SRV target is never an unre
     'db/b.lan': { host: '10.0.0.2' },
     'db/c': { host: '10.0.0.3' },
   })
-  const targets = findSkydns(tree.top, ['db', 'skydns', 'local'], 5)?.endpoints.map(({ target }) => target)
+  const targets = findSkydns(tree.root, ['db', 'skydns', 'local'], 5)?.endpoints.map(({ target }) => target)
   expect(targets).toEqual(['db.example', '', 'c.db.skydns.local'])
 })
 

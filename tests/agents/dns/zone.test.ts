@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ServiceNames } from '../../../src/agents/dns/services.ts'
 import { Zone } from '../../../src/agents/dns/zone.ts'
 import { makeInstance } from '../../../src/catalog/record.ts'
-import { emptyFolder } from '../../../src/client/watch/view-folders.ts'
+import { emptyViewDirectory } from '../../../src/client/watch/view-directories.ts'
 
 const A = 1
 
@@ -16,7 +16,7 @@ test('a change to one service does not invalidate the cached answers for other s
   const services = new ServiceNames(() => ({ names: () => ['web', 'db', 'empty'], instances }), 5)
   const zone = new Zone(
     { domains: ['muster'], datacenter: 'dc1', ttl: 5 },
-    { services, skydns: emptyFolder, index: () => 1 },
+    { services, skydns: emptyViewDirectory, index: () => 1 },
   )
   const readAfter = (changed) => {
     zone.invalidate(changed)

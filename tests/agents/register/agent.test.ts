@@ -3,21 +3,27 @@ import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promis
 import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent, INSTANCES_MAX, type RegisterAgentOptions } from '../../../src/agents/register/agent.ts'
 import { ControlServer } from '../../../src/agents/register/control.ts'
 import { drainViaAgent, fetchAgentReports, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { resolveService, type ServiceOptions } from '../../../src/agents/register/service.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
 import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 function rig(options: Partial<RegisterAgentOptions> = {}) {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000, ...options })
+  const agent = new Agent({
+    store,
+    settings: resolveRegistrationOptions({}),
+    log: SILENT_LOG,
+    shutdownMs: 1_000,
+    ...options,
+  })
   onTestFinished(async () => {
     store.comeBack()
     await agent.close(false)
@@ -32,7 +38,7 @@ function service(name: string, id: string, more: Partial<ServiceOptions> = {}) {
 async function controlled() {
   const { store, agent } = rig()
   const folder = join(await scratchDir(), 'run')
-  const control = await ControlServer.open(folder, agent, SILENT, 100)
+  const control = await ControlServer.open(folder, agent, SILENT_LOG, 100)
   onTestFinished(() => control?.close())
   return { store, agent, folder, control }
 }
@@ -40,9 +46,9 @@ async function controlled() {
 test('replace() registers new services, updates changed ones in place and deregisters omitted ones', async () => {
   const { store, agent } = rig()
   agent.replace([service('a', '1'), service('b', '2')])
-  await agent.settled()
+  await agent.untilStored()
   agent.replace([service('a', '1'), service('b', '2', { port: 81 }), service('c', '3')])
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.get('/services/b/2')).toBe('10.0.0.5:81')
   store.calls.length = 0
   agent.replace([service('a', '1')])
@@ -53,12 +59,12 @@ test('replace() registers new services, updates changed ones in place and deregi
 test('an instance that reuses an id is registered only after its predecessor is deregistered', async () => {
   const { store, agent } = rig()
   agent.add(service('a', '1'))
-  await agent.settled()
+  await agent.untilStored()
   store.calls.length = 0
   agent.remove('a/1')
   agent.add(service('a', '1', { tags: ['new'] }))
   await eventually('the new one', () => store.keys.get('/services/a/_meta/1')?.includes('"new"'))
-  await agent.settled()
+  await agent.untilStored()
   expect(store.writes.map((call) => call.split(' ')[0])).toEqual(['remove', 'remove', 'write', 'write'])
 })
 
@@ -69,11 +75,11 @@ test('changing the check keeps a healthy instance listed, but a new address must
   store.calls.length = 0
   // It never ends in this test, so what is known stays as it was.
   agent.add(service('a', '1', { check: { cmd: 'sleep 60', interval: 60, timeout: 60 } }))
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.get('/services/a/1')).toBe('10.0.0.5:80')
   expect(store.writes).toEqual([])
   agent.add(service('a', '1', { port: 81, check: { cmd: 'sleep 61', interval: 60, timeout: 60 } }))
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.has('/services/a/1')).toBe(false)
 })
 
@@ -105,13 +111,13 @@ test('a draining instance that has recovered is not removed by deregisterAfter',
   agent.add(checked)
   await agent.drain('a', '1', true)
   agent.add(checked, { status: 'passing', reason: 'well' })
-  await agent.settled()
+  await agent.untilStored()
   vi.advanceTimersByTime(11_000)
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.get('/services/a/_meta/1')).toContain('"draining"')
   agent.add(checked, { status: 'critical', reason: 'unwell' })
   vi.advanceTimersByTime(11_000)
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.size).toBe(0)
 })
 
@@ -119,7 +125,7 @@ test('a status reported for an instance is kept while its predecessor is still c
   const { store, agent } = rig()
   const checked = service('a', '1', { checkedElsewhere: true })
   agent.add(checked)
-  await agent.settled()
+  await agent.untilStored()
   agent.remove('a/1')
   agent.add(checked, { status: 'passing', reason: 'HEALTHCHECK: healthy' })
   await eventually('the address', () => store.keys.has('/services/a/1'))
@@ -132,7 +138,7 @@ test('a drain persists across a restart of the instance until it is undrained', 
   agent.remove('a/1')
   await eventually('it is gone', () => store.keys.size === 0)
   agent.add(service('a', '1'))
-  await agent.settled()
+  await agent.untilStored()
   expect([...store.keys.keys()]).toEqual(['/services/a/_meta/1'])
   expect((await agent.drain('a', undefined, false)).status).toBe('passing')
   expect(store.keys.has('/services/a/1')).toBe(true)
@@ -162,11 +168,11 @@ test('remembers at most 10,000 drains and evicts the oldest', async () => {
 })
 
 test('can delay registering an instance until its first check has completed', async () => {
-  const { store, agent } = rig({ checksFirst: true })
+  const { store, agent } = rig({ waitsForFirstCheck: true })
   agent.add(service('well', '1', { check: { cmd: 'true', interval: 60 } }))
   agent.add(service('unwell', '2', { check: { cmd: 'false', interval: 60 } }))
   agent.add(service('unchecked', '3'))
-  await agent.settled()
+  await agent.untilStored()
   expect(store.keys.get('/services/well/1')).toBe('10.0.0.5:80')
   expect(store.calls.filter((call) => call === 'write /services/well/_meta/1')).toHaveLength(1)
   expect(store.keys.get('/services/unwell/_meta/2')).toContain('"critical"')
@@ -176,7 +182,7 @@ test('can delay registering an instance until its first check has completed', as
 test('a drain request over the control socket reaches the one agent that has the instance', async () => {
   const { store, agent, folder } = await controlled()
   agent.replace([service('a', '1'), service('a', '2'), service('b', '3')])
-  await agent.settled()
+  await agent.untilStored()
   expect(await drainViaAgent(folder, 'b', undefined, true)).toMatchObject({ status: 200, body: { status: 'draining' } })
   expect(store.keys.has('/services/b/3')).toBe(false)
   await expect(drainViaAgent(folder, 'a', undefined, true)).rejects.toThrow(/add the id, one of 1, 2/)
@@ -190,7 +196,7 @@ test('a drain request over the control socket reaches the one agent that has the
 test('a drain while the store is unreachable returns 202 and is applied when the store is back', async () => {
   const { store, agent, folder } = await controlled()
   agent.add(service('a', '1'))
-  await agent.settled()
+  await agent.untilStored()
   store.goAway()
   expect((await drainViaAgent(folder, 'a', '1', true)).status).toBe(202)
   const [report] = await fetchAgentReports(folder)
@@ -222,7 +228,7 @@ test('removes its socket on close, ignores stale sockets, and refuses a director
   const open = join(await scratchDir(), 'open')
   await mkdir(open)
   await chmod(open, 0o777)
-  expect(await ControlServer.open(open, agent, SILENT)).toBeUndefined()
+  expect(await ControlServer.open(open, agent, SILENT_LOG)).toBeUndefined()
   await writeFile(join(open, 'agent-1.sock'), '')
   await expect(fetchAgentReports(open)).rejects.toThrow('only this user can write')
 })
@@ -242,7 +248,7 @@ test('the status file shows the last known state while the store is unreachable'
   const { store, agent } = rig()
   const path = join(await scratchDir(), 'status.json')
   agent.add(service('a', '1'))
-  const file = new StatusFile(path, agent, SILENT)
+  const file = new StatusFile(path, agent, SILENT_LOG)
   onTestFinished(() => file.close())
   const shown = async () => JSON.parse(await readFile(path, 'utf8')).instances
   await eventually('registered', async () => (await shown())[0].store === 'registered')
@@ -255,7 +261,7 @@ test('the status file shows the last known state while the store is unreachable'
 test('serves instance counts at /metrics', async () => {
   const { store, agent } = rig()
   agent.replace([service('a', '1'), service('b', '2', { checkedElsewhere: true }), service('c', '3')])
-  await agent.settled()
+  await agent.untilStored()
   store.keys.set('/services/c/_meta/3', 'a later one')
   agent.resync()
   await eventually('it yields', () => agent.status[2]?.store === 'yielded')
@@ -278,7 +284,7 @@ test('sends at most eight concurrent requests to a store that has not responded 
   const asked = read.mock.calls.length
   read.mockRestore()
   answer.resolve(undefined)
-  await agent.settled()
+  await agent.untilStored()
   expect(asked).toBe(8)
   expect(store.keys.size).toBe(200)
 })

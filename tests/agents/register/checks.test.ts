@@ -130,7 +130,7 @@ describe('a checker', () => {
     const { promise, resolve } = Promise.withResolvers()
     const checker = new Checker(resolveCheck({ cmd: 'echo Zq9; exit 3' }, own), new Semaphore(1), undefined, resolve)
     onTestFinished(() => checker.close())
-    expect(await promise).toEqual({ status: 'critical', output: 'exit status 3', isGood: false })
+    expect(await promise).toEqual({ status: 'critical', output: 'exit status 3', isSuccess: false })
   })
 
   test('reports only status changes, and nothing after it is closed', async () => {

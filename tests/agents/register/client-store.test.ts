@@ -1,6 +1,6 @@
 /** Tests the client-backed key store against a muster member and a real etcd, to confirm the behaviour that the fake store assumes. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
+import { createKeyStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { isEtcdInstalled, startEtcd } from '../../support/etcd.ts'
@@ -37,10 +37,10 @@ describe.each([
     'writes keys, refreshes them without an event, and removes them only if the value matches',
     async () => {
       const client = clientOf(await start())
-      const store = clientStore(client, 5_000)
+      const store = createKeyStore(client, 5_000)
       await store.write('/a/b', 'v', 30, never)
       const { index } = await client.get('/a/b')
-      const registration = { value: 'v', directory: false, permanent: false, isEmptied: false }
+      const registration = { value: 'v', directory: false, permanent: false, wasValueErased: false }
       expect(await store.refresh('/a/b', 100, never)).toEqual(registration)
       expect((await client.get('/a/b')).node.ttl).toBeGreaterThan(90)
       await store.write('/a/last', 'x', undefined, never)
@@ -53,16 +53,16 @@ describe.each([
       expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: true })
       expect(await store.refresh('/a/last', 100, never)).toMatchObject({ value: 'x', permanent: false })
       expect(await store.read('/a/none', never)).toBeUndefined()
-      expect(await store.removeIf('/a/b', 'other', never)).toBe('other')
-      expect(await store.removeIf('/a/b', 'v', never)).toBe('removed')
-      expect(await store.removeIf('/a/b', 'v', never)).toBe('gone')
-      expect(await store.removeIf('/a', 'v', never)).toBe('other')
+      expect(await store.removeIfValue('/a/b', 'other', never)).toBe('other')
+      expect(await store.removeIfValue('/a/b', 'v', never)).toBe('removed')
+      expect(await store.removeIfValue('/a/b', 'v', never)).toBe('gone')
+      expect(await store.removeIfValue('/a', 'v', never)).toBe('other')
     },
   )
 
   test.skipIf(skipped)('add() writes only a missing key, and claim() succeeds for only one owner', async () => {
     const client = clientOf(await start())
-    const store = clientStore(client, 5_000)
+    const store = createKeyStore(client, 5_000)
     await store.add('/a', 'first', never)
     await store.add('/a', 'second', never)
     expect((await client.get('/a')).node).toMatchObject({ value: 'first' })
@@ -76,11 +76,11 @@ describe.each([
     'creates a directory with a TTL idempotently, refreshes it and removes it recursively',
     async () => {
       const client = clientOf(await start())
-      const store = clientStore(client, 5_000)
+      const store = createKeyStore(client, 5_000)
       await store.makeDirectory('/d', 30, never)
       await store.write('/d/in', 'v', undefined, never)
       await store.makeDirectory('/d', 60, never)
-      const registration = { value: '', directory: true, permanent: false, isEmptied: false }
+      const registration = { value: '', directory: true, permanent: false, wasValueErased: false }
       expect(await store.refresh('/d', 100, never)).toEqual(registration)
       const { node } = await client.get('/d')
       expect(node).toMatchObject({ dir: true, nodes: [{ value: 'v' }] })
@@ -93,7 +93,7 @@ describe.each([
   )
 
   test.skipIf(skipped)('lists the keys below a directory without the hidden ones', async () => {
-    const store = clientStore(clientOf(await start()), 5_000)
+    const store = createKeyStore(clientOf(await start()), 5_000)
     await store.write('/s/web/_meta/1', 'm', 30, never)
     await store.write('/s/web/1', 'v', 30, never)
     await store.write('/s/api/_meta/2', 'm', 30, never)

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { parseSeconds } from '../../../src/platform/duration.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
@@ -185,7 +185,7 @@ test("durations are parsed as seconds or in Go's duration syntax", () => {
 
 describe('registration settings', () => {
   test('have the defaults of the specification', () => {
-    expect(resolveAnnounceOptions({})).toEqual({
+    expect(resolveRegistrationOptions({})).toEqual({
       ...{
         ttl: 30,
         refreshMs: 10_000,
@@ -195,7 +195,7 @@ describe('registration settings', () => {
         domain: 'skydns.local',
       },
     })
-    expect(resolveAnnounceOptions({ ttl: 9, resync: 0, prefix: '/a/' })).toMatchObject({
+    expect(resolveRegistrationOptions({ ttl: 9, resync: 0, prefix: '/a/' })).toMatchObject({
       refreshMs: 3_000,
       resyncMs: Number.POSITIVE_INFINITY,
       prefix: '/a',
@@ -211,7 +211,7 @@ describe('registration settings', () => {
     { prefix: 'x' },
     { prefix: '/a/../b' },
   ])('are rejected if invalid: %j', (options) => {
-    expect(() => resolveAnnounceOptions(options)).toThrow(
+    expect(() => resolveRegistrationOptions(options)).toThrow(
       expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }),
     )
   })

@@ -1,12 +1,12 @@
 /** Tests that drain keys in the store reach both an agent with several services and a self-registering program, on muster and on etcd. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { clientStore } from '../../../src/agents/register/client-store.ts'
+import { createKeyStore } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
@@ -16,7 +16,7 @@ test('a drained instance that turns healthy before its drain key is read does no
   store.keys.set('/services/a/_drain/x', 'why')
   const [answer, read] = [Promise.withResolvers<void>(), store.read.bind(store)]
   store.read = (path) => (path.includes('_drain') ? answer.promise.then(() => read(path)) : read(path))
-  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
+  const agent = new Agent({ store, settings: resolveRegistrationOptions({}), log: SILENT_LOG, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
   const service = resolveService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service)
@@ -25,17 +25,17 @@ test('a drained instance that turns healthy before its drain key is read does no
   for (let turn = 0; turn < 10; turn += 1) await nextTurn()
   expect(store.writes).toEqual([])
   answer.resolve()
-  await agent.settled()
+  await agent.untilStored()
   expect(store.writes).toEqual(['write /services/a/_meta/x'])
 })
 
 test('a local undrain while the store is unreachable removes the drain key once the store is back', async () => {
   const store = new FakeKeyStore()
   store.keys.set('/services/a/_drain/x', 'why')
-  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 5_000 })
+  const agent = new Agent({ store, settings: resolveRegistrationOptions({}), log: SILENT_LOG, shutdownMs: 5_000 })
   onTestFinished(async () => void (await agent.close(true)))
   agent.add(resolveService({ name: 'a', id: 'x', host: 'h', port: 1 }, 30))
-  await agent.settled()
+  await agent.untilStored()
   store.goAway()
   const undrained = agent.drain('a', 'x', false)
   await expect.poll(() => agent.status[0]?.error).toBe('away')
@@ -46,11 +46,11 @@ test('a local undrain while the store is unreachable removes the drain key once 
 
 test("a critical instance's address is removed even if the store rejects the update of its record", async () => {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 100 })
+  const agent = new Agent({ store, settings: resolveRegistrationOptions({}), log: SILENT_LOG, shutdownMs: 100 })
   onTestFinished(async () => void (await agent.close(false)))
   const service = resolveService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service, { status: 'passing', reason: '' })
-  await agent.settled()
+  await agent.untilStored()
   store.write = () =>
     Promise.reject(new ClientError('MUSTER_CLIENT_UNREACHABLE', 'full', { definite: true, retriable: true }))
   agent.add(service, { status: 'critical', reason: 'down' })
@@ -60,18 +60,24 @@ test("a critical instance's address is removed even if the store rejects the upd
 describeOnStores('a drain in the store', (server) => {
   test('applies to each service of an agent, including one that is added later', async () => {
     const client = server.client()
-    const settings = resolveAnnounceOptions({ refresh: 0.2, resync: 0 })
+    const settings = resolveRegistrationOptions({ refresh: 0.2, resync: 0 })
     const follow = client.followTogether.bind(client)
-    const agent = new Agent({ store: clientStore(client, 5_000), settings, log: SILENT, shutdownMs: 5_000, follow })
+    const agent = new Agent({
+      store: createKeyStore(client, 5_000),
+      settings,
+      log: SILENT_LOG,
+      shutdownMs: 5_000,
+      followDirectories: follow,
+    })
     onTestFinished(async () => void (await agent.close(true)))
     const add = (name: string): void => agent.add(resolveService({ name, id: 'x', host: 'h', port: 1 }, 30))
     const seen = (): string => agent.status.map(({ status, reason }) => `${status} ${reason}`.trim()).join()
     for (const name of ['a', 'b']) add(name)
-    await agent.settled()
+    await agent.untilStored()
     await client.set('/services/b/_drain/x', 'one')
     await expect.poll(seen).toBe('passing,draining one')
     add('c')
-    await agent.settled()
+    await agent.untilStored()
     await client.set('/services/c/_drain/x', 'two')
     await client.delete('/services/b/_drain/x')
     await expect.poll(seen).toBe('passing,passing,draining two')

@@ -1,12 +1,12 @@
 /** Tests registration under failures: records of other agents, stale addresses, and the logging of outages. */
 
 import { expect, onTestFinished, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { clientStore } from '../../../src/agents/register/client-store.ts'
+import { createKeyStore } from '../../../src/agents/register/client-store.ts'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { closedError } from '../../../src/client/transport/failures.ts'
 import { startServer, testClock } from '../../../src/entry/server.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
@@ -52,7 +52,8 @@ test.each(['registrator', 'json'])(
 test('each distinct reason for an outage is logged once, with a warning that the keys will expire', () => {
   const lines = []
   const outages = new OutageLog({ warn: ({ reason }, message) => lines.push([reason, message]) })
-  for (const reason of ['refused', 'refused', 'expired certificate', 'refused']) outages.failed(new Error(reason))
+  for (const reason of ['refused', 'refused', 'expired certificate', 'refused'])
+    outages.recordFailure(new Error(reason))
   expect(lines).toEqual(
     ['refused', 'expired certificate'].map((reason) => [reason, expect.stringContaining('expire after their TTL')]),
   )
@@ -75,16 +76,16 @@ test('a restarted agent that cannot read its old keys does not write critical be
   const port = Number(new URL((await startOdd((_, response) => checks.push(response))).url).port)
   const written = []
   const store = {
-    ...clientStore(client, NEVER_MS),
+    ...createKeyStore(client, NEVER_MS),
     read: async (path) => (path === '/services/web/a' ? Promise.reject(closedError(true)) : undefined),
     write: async (_, value) => void written.push(value),
   }
   const agent = new Agent({
     store,
-    settings: resolveAnnounceOptions({}),
-    log: SILENT,
+    settings: resolveRegistrationOptions({}),
+    log: SILENT_LOG,
     shutdownMs: 1000,
-    takesOver: true,
+    inheritsHealth: true,
   })
   onTestFinished(() => agent.close(false))
   agent.add(resolveService({ ...WEB, port, check: '/' }, 600))

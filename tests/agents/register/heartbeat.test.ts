@@ -1,6 +1,6 @@
 /** Tests batched heartbeats: one request renews all instances of an agent, and each registration handles its own anomalies. */
 import { expect, onTestFinished, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
@@ -14,11 +14,11 @@ async function start(count, { refusal = undefined, layouts = ['registrator'], re
   const store = new FakeKeyStore().renewing()
   store.refusal = (call) => (call.startsWith('renew') ? refusal : undefined)
   const settings = { layouts, prefix: '/services', domain: 'd', refreshMs: 20, resyncMs }
-  const agent = new Agent({ store, settings, log: SILENT, shutdownMs: 1000 })
+  const agent = new Agent({ store, settings, log: SILENT_LOG, shutdownMs: 1000 })
   onTestFinished(() => agent.close(false))
   for (let at = 0; at < count; at++)
     agent.add(resolveService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 + at }, 30))
-  await agent.settled()
+  await agent.untilStored()
   const calls = (name) => store.calls.filter((call) => call.startsWith(name))
   /** All calls from now until there were so many of that name. */
   const during = async (wanted, name) => {

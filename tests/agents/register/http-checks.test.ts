@@ -95,7 +95,7 @@ test('a services file and container labels accept the same check options', async
     ...{ check_https: '/h', check_https_method: 'HEAD', check_headers: 'X-V: 1.10', check_user: 'a:b' },
     ...{ check_status: '200,204', check_tls_server_name: 's.example', check_tls_skip_verify: 'true' },
   }
-  const rules = { checkDefault: undefined, deregisterAfter: undefined, allowsCommands: false }
+  const rules = { defaultCheck: undefined, deregisterAfter: undefined, allowsCommands: false }
   const notes: string[] = []
   expect(resolveCheck(checkOf(labels, NOWHERE, rules, notes) ?? {}, NOWHERE)).toEqual(service?.check)
   expect(service?.check?.target).toMatchObject({

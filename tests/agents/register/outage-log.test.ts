@@ -9,16 +9,16 @@ test('logs an outage once, and logs its end only after a period without failures
   const lines: string[] = []
   const take = (_: object, line: string): void => void lines.push(line)
   const outages = new OutageLog({ debug: take, info: take, warn: take })
-  outages.succeeded()
+  outages.recordSuccess()
   vi.advanceTimersByTime(10_000)
   for (let at = 0; at < 3; at++) {
-    outages.failed(new Error('away'))
-    outages.succeeded()
+    outages.recordFailure(new Error('away'))
+    outages.recordSuccess()
     vi.advanceTimersByTime(500)
   }
   expect(lines).toEqual([expect.stringContaining('is unreachable')])
   vi.advanceTimersByTime(2_000)
-  outages.succeeded()
-  outages.succeeded()
+  outages.recordSuccess()
+  outages.recordSuccess()
   expect(lines).toEqual([expect.anything(), 'the store answers again'])
 })

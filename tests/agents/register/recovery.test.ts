@@ -1,8 +1,8 @@
 /** Tests that expired instances are registered again in one transaction, which never overwrites another agent's keys. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { clientStore } from '../../../src/agents/register/client-store.ts'
+import { createKeyStore } from '../../../src/agents/register/client-store.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
@@ -17,13 +17,13 @@ async function start(count, layouts = ['registrator']) {
   const hooks = { request: ({ target }) => target.match(/renew$|members/) || targets.push(target) }
   const client = new MusterClient({ endpoints: [`http://127.0.0.1:${http.port}`], hooks })
   onTestFinished(() => client.close())
-  const store = clientStore(client, NEVER_MS)
+  const store = createKeyStore(client, NEVER_MS)
   const settings = { layouts, prefix: '/services', domain: 'd', refreshMs: 20, resyncMs: Number.POSITIVE_INFINITY }
-  const agent = new Agent({ store, settings, log: SILENT, shutdownMs: NEVER_MS })
+  const agent = new Agent({ store, settings, log: SILENT_LOG, shutdownMs: NEVER_MS })
   onTestFinished(() => agent.close(false))
   for (let at = 0; at < count; at++)
     agent.add(resolveService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 }, 30))
-  await agent.settled()
+  await agent.untilStored()
   // A renewal that began earlier lacks some of them.
   const renew = vi.spyOn(store, 'renew')
   await eventually('a renewal of all', () => renew.mock.calls.length > 0)

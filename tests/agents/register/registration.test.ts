@@ -14,7 +14,7 @@ describe('a registration', () => {
   test('writes the record before the address, and removes the address before the record', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     expect(store.calls).toEqual([`write ${META}`, `write ${ADDRESS}`])
     expect(await registration.close(true, 1_000)).toBe(true)
     expect(store.calls.slice(2)).toEqual([`read ${META}`, `remove ${ADDRESS}`, `remove ${META}`])
@@ -24,12 +24,12 @@ describe('a registration', () => {
   test('marks the record as draining before removing the address, and restores both on undrain', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     registration.setDesired({ ...api, status: 'draining' })
-    await registration.settled()
+    await registration.untilStored()
     expect(store.calls.slice(2)).toEqual([`read ${META}`, `write ${META}`, `remove ${ADDRESS}`])
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     expect(store.keys.get(ADDRESS)).toBe('10.0.0.5:80')
     expect(store.keys.get(META)).toBe(renderRecord(api))
   })
@@ -42,7 +42,7 @@ describe('a registration', () => {
     expect(registration.state).toBe('away')
     expect(registration.error?.message).toBe('away')
     store.comeBack()
-    await registration.settled()
+    await registration.untilStored()
     expect(store.keys.size).toBe(2)
     expect(registration.state).toBe('registered')
   })
@@ -53,7 +53,7 @@ describe('a registration', () => {
     registration.setDesired(api)
     await eventually('a second try', () => store.calls.filter((call) => call === `write ${META}`).length >= 2)
     store.losesAnswersOf = undefined
-    await registration.settled()
+    await registration.untilStored()
     expect([...store.keys.keys()]).toEqual([META, ADDRESS])
   })
 
@@ -70,7 +70,7 @@ describe('a registration', () => {
   test('does not remove a key that a successor has written under the same id', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     store.keys.set(ADDRESS, '10.0.0.5:81')
     await registration.close(true, 1_000)
     expect([...store.keys]).toEqual([[ADDRESS, '10.0.0.5:81']])
@@ -79,10 +79,10 @@ describe('a registration', () => {
   test('closes within its timeout when the store is unreachable', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     store.goAway()
     expect(await registration.close(true, 300)).toBe(false)
-    await expect(registration.settled()).resolves.toBeUndefined()
+    await expect(registration.untilStored()).resolves.toBeUndefined()
   })
 })
 
@@ -90,7 +90,7 @@ describe('heartbeats', () => {
   test('refresh both keys and write nothing', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     await eventually('three beats', () => store.calls.filter((call) => call === `refresh ${ADDRESS}`).length >= 3)
     expect(store.calls.filter((call) => call === `refresh ${META}`).length).toBeGreaterThanOrEqual(3)
     expect(store.writes).toEqual([`write ${META}`, `write ${ADDRESS}`])
@@ -99,7 +99,7 @@ describe('heartbeats', () => {
   test.each([META, ADDRESS])('rewrite the record and then the address when %s is gone', async (path) => {
     const { store, registration } = rig()
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     store.keys.delete(path)
     await eventually('it is back', () => store.writes.length >= 4)
     expect(store.writes.slice(2, 4)).toEqual([`write ${META}`, `write ${ADDRESS}`])
@@ -109,7 +109,7 @@ describe('heartbeats', () => {
   test('restore an address that another client overwrote', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     store.keys.set(ADDRESS, 'nonsense')
     await eventually('the address', () => store.keys.get(ADDRESS) === '10.0.0.5:80')
   })
@@ -117,7 +117,7 @@ describe('heartbeats', () => {
   test('continue while an update of the record keeps failing', async () => {
     const { store, registration } = rig()
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     const write = store.write.bind(store)
     store.write = (path, value, ttl) => (path === META ? Promise.reject(failure()) : write(path, value, ttl))
     registration.setDesired({ ...api, tags: ['new'] })
@@ -134,10 +134,10 @@ describe('heartbeats', () => {
     store.refresh = async (path) => {
       store.keys.set(path, '')
       const found = await refresh(path)
-      return found && { ...found, isEmptied: true }
+      return found && { ...found, wasValueErased: true }
     }
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     await eventually('writes instead', () => store.writes.filter((call) => call === `write ${ADDRESS}`).length >= 4)
     expect(store.calls.filter((call) => call.startsWith('refresh ')).length).toBe(2)
     await eventually(
@@ -150,7 +150,7 @@ describe('heartbeats', () => {
     const { store, registration } = rig({ layouts: ['traefik1'] })
     const directory = '/traefik/backends/api/servers/h:api:80'
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     expect(store.calls).toEqual([
       `mkdir ${directory}`,
       `write-permanent ${directory}/weight`,
@@ -165,7 +165,7 @@ describe('heartbeats', () => {
   test('leave keys that all instances share in place on close', async () => {
     const { store, registration } = rig({ layouts: ['backends', 'vulcand'] })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     expect(await registration.close(true, 1_000)).toBe(true)
     expect([...store.keys.keys()]).toEqual(['/backends/api/port', '/vulcand/backends/api/backend'])
   })
@@ -175,7 +175,7 @@ describe('resync with the store', () => {
   test('writes nothing when nothing differs', async () => {
     const { store, registration } = rig({ refreshMs: 100_000, resyncMs: 10 })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     await eventually('three comparisons', () => store.calls.filter((call) => call === `read ${ADDRESS}`).length >= 3)
     expect(store.writes.length).toBe(2)
   })
@@ -183,7 +183,7 @@ describe('resync with the store', () => {
   test('writes only the missing keys', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired(api)
-    await registration.settled()
+    await registration.untilStored()
     store.keys.delete(ADDRESS)
     registration.resync()
     await eventually('the address', () => store.keys.has(ADDRESS))
@@ -193,7 +193,7 @@ describe('resync with the store', () => {
   test("removes a draining instance's address that was written late, but not another instance's address", async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.setDesired({ ...api, status: 'draining' })
-    await registration.settled()
+    await registration.untilStored()
     store.keys.set(ADDRESS, '10.0.0.5:80')
     registration.resync()
     await eventually('it is gone', () => !store.keys.has(ADDRESS))

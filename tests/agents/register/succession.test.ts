@@ -19,7 +19,7 @@ function refuses(store: FakeKeyStore, ...names: readonly string[]): void {
 async function registered(times: Parameters<typeof registrationRig>[0] = {}) {
   const rig = registrationRig(times)
   rig.registration.setDesired(API)
-  await rig.registration.settled()
+  await rig.registration.untilStored()
   return rig
 }
 
@@ -34,7 +34,7 @@ describe('a newer registration with the same id', () => {
     const looks = () => store.calls.filter((call) => call === `read ${API_META}`).length
     await eventually('it looks again and again', () => looks() >= 3)
     registration.setDesired({ ...API, status: 'critical' })
-    await registration.settled()
+    await registration.untilStored()
     expect(await registration.close(true, 1_000)).toBe(true)
     expect(store.writes).toEqual([])
     expect([...store.keys]).toEqual([
@@ -52,7 +52,7 @@ describe('a newer registration with the same id', () => {
       store.calls.length = 0
       if (what === 'closing') expect(await registration.close(true, 1_000)).toBe(true)
       else registration.setDesired({ ...API, status: 'draining' })
-      await registration.settled()
+      await registration.untilStored()
       expect(store.writes).toEqual([])
       expect(store.keys.get(API_META)).toBe(renderRecord(NEWER))
     },
@@ -68,7 +68,7 @@ describe('a newer registration with the same id', () => {
     await eventually('the other yields', () => other.registration.state === 'yielded')
     other.store.keys.delete(API_META)
     await eventually('it is back', () => other.store.keys.get(API_META) === renderRecord(API))
-    await other.registration.settled()
+    await other.registration.untilStored()
     await eventually('it is well', () => other.registration.state === 'registered')
   })
 
@@ -87,7 +87,7 @@ describe('a newer registration with the same id', () => {
   test('wins if it appeared while the older one had no address', async () => {
     const { store, registration } = await registered({ layouts: ['json'] })
     registration.setDesired({ ...API, status: 'critical' })
-    await registration.settled()
+    await registration.untilStored()
     store.keys.set(API_ADDRESS, renderRecord(NEWER))
     registration.setDesired(API)
     await eventually('it yields', () => registration.state === 'yielded')
@@ -97,7 +97,7 @@ describe('a newer registration with the same id', () => {
   test('is not assumed when the record is a delayed write by this agent or has been emptied', async () => {
     const { store, registration } = await registered()
     registration.setDesired({ ...API, tags: ['b'] })
-    await registration.settled()
+    await registration.untilStored()
     for (const value of [renderRecord(API), '']) {
       store.keys.set(API_META, value)
       await eventually('it is written again', () => store.keys.get(API_META)?.includes('"b"'))
@@ -117,7 +117,7 @@ test.each(['a heartbeat', 'a comparison'])(
     store.permanent.add(API_META)
     if (what === 'a comparison') registration.resync()
     await eventually('it is ours again', () => store.keys.get(API_META) === renderRecord(API))
-    await registration.settled()
+    await registration.untilStored()
     expect(registration.state).toBe('registered')
   },
 )
@@ -139,7 +139,7 @@ test('remembers only the last 16 written values as its own', async () => {
   const tagged = (at: number) => ({ ...API, tags: [`${at}`] })
   for (let at = 0; at <= 16; at++) {
     registration.setDesired(tagged(at))
-    await registration.settled()
+    await registration.untilStored()
   }
   store.keys.set(API_META, renderRecord(tagged(1)))
   registration.resync()
@@ -158,7 +158,7 @@ describe('a server directory in the Traefik layout', () => {
       store.calls.length = 0
       if (what === 'closing') await registration.close(true, 1_000)
       else registration.setDesired({ ...API, status: 'draining' })
-      await registration.settled()
+      await registration.untilStored()
       expect(store.writes).toEqual([])
       expect(store.keys.get(`${TRAEFIK}/url`)).toBe('http://10.0.0.5:81')
     },
@@ -167,7 +167,7 @@ describe('a server directory in the Traefik layout', () => {
   test("is removed as a delayed write only if it contains this instance's address", async () => {
     const { store, registration } = registrationRig({ layouts: ['traefik1'], refreshMs: 100_000 })
     registration.setDesired({ ...API, status: 'draining' })
-    await registration.settled()
+    await registration.untilStored()
     for (const [url, stays] of [
       ['http://10.0.0.5:81', true],
       ['http://10.0.0.5:80', false],
@@ -195,7 +195,7 @@ describe('a key that the store refuses', () => {
     ])
     expect(lines.some((line) => line.includes('is unreachable'))).toBe(false)
     refuses(store)
-    await registration.settled()
+    await registration.untilStored()
     // Rights that are taken away later.
     refuses(store, 'write /skydns', 'refresh /skydns', 'remove /skydns')
     store.calls.length = 0
@@ -215,17 +215,17 @@ describe('a key that the store refuses', () => {
     const lines: string[] = []
     const take = (_: object, line: string): void => void lines.push(line)
     const outages = new OutageLog({ debug: take, info: take, warn: take })
-    for (let at = 0; at < 3; at++) outages.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
+    for (let at = 0; at < 3; at++) outages.recordKeyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
     expect(lines).toHaveLength(1)
-    for (let at = 0; at < 10_000; at++) outages.keyRefused(`/other/${at}`, new ApiError(401, 110, 'no', '', 1))
-    outages.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
+    for (let at = 0; at < 10_000; at++) outages.recordKeyRefused(`/other/${at}`, new ApiError(401, 110, 'no', '', 1))
+    outages.recordKeyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
     expect(lines).toHaveLength(10_002)
   })
 
   test('is left in place without a crash if it is a directory where the address belongs', async () => {
     const { store, registration } = registrationRig({ refreshMs: 100_000 })
     registration.setDesired({ ...API, status: 'draining' })
-    await registration.settled()
+    await registration.untilStored()
     store.keys.set(API_ADDRESS, undefined)
     store.calls.length = 0
     registration.resync()
@@ -238,8 +238,8 @@ describe('a key that the store refuses', () => {
 test('a changed container port is written to the key that all instances share', async () => {
   const { store, registration } = registrationRig({ layouts: ['backends'] })
   registration.setDesired(API, 8080)
-  await registration.settled()
+  await registration.untilStored()
   registration.setDesired(API, 9090)
-  await registration.settled()
+  await registration.untilStored()
   expect(store.keys.get('/backends/api/port')).toBe('9090')
 })

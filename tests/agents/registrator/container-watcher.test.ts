@@ -1,6 +1,6 @@
 /** Tests the container watcher as containers start and stop and the engine becomes unreachable. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { followerRig, WEB } from '../../support/follower-rig.ts'
 
@@ -191,9 +191,9 @@ test.each(['hangs', 'fails'] as const)(
     const lines: string[] = []
     const warn = (_: object, line: string): void => void lines.push(line)
     const { fake, store, follower, has, lacks, listings } = await followerRig({
-      inspectMs: 50,
+      inspectTimeoutMs: 50,
       retryMs: 50,
-      log: { ...SILENT, warn },
+      log: { ...SILENT_LOG, warn },
     })
     const first = fake.run({ name: 'first', ports: { '80/tcp': 9_000 } })
     const web = fake.run(WEB)
@@ -251,7 +251,7 @@ test('of containers with the same service name and id, the newest healthy one is
 
 test('close() does not wait for the backoff before reconnecting to an unreachable engine', async () => {
   const tried = Promise.withResolvers<void>()
-  const { fake, follower } = await followerRig({ log: { ...SILENT, warn: () => tried.resolve() } })
+  const { fake, follower } = await followerRig({ log: { ...SILENT_LOG, warn: () => tried.resolve() } })
   await fake.stop()
   // The pause before the next try has no end here.
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })

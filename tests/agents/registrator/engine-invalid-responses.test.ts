@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { followerRig, WEB } from '../../support/follower-rig.ts'
 import { cases } from '../../support/search.ts'
@@ -17,7 +17,7 @@ const TEST_MS = 60_000
 async function rig() {
   const warnings: { readonly fields: { readonly id?: string }; readonly line: string }[] = []
   const warn = (fields: object, line: string): void => void warnings.push({ fields, line })
-  const all = await followerRig({ log: { ...SILENT, warn }, retryMs: 20 })
+  const all = await followerRig({ log: { ...SILENT_LOG, warn }, retryMs: 20 })
   const { fake, follower, store, has } = all
   const web = fake.run(WEB)
   const odd = fake.run({ name: 'odd', ports: { '1/tcp': 1 } })

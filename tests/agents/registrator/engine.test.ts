@@ -4,7 +4,7 @@ import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { engineTarget, readEngineTls } from '../../../src/agents/engine-target.ts'
-import { Engine } from '../../../src/agents/registrator/engine.ts'
+import { ContainerEngine } from '../../../src/agents/registrator/engine.ts'
 import { parseEvent } from '../../../src/agents/registrator/engine-json.ts'
 import { versionPath } from '../../../src/agents/registrator/version.ts'
 import { TestAuthority } from '../../support/certificates.ts'
@@ -34,7 +34,7 @@ test.each(['/run/docker.sock', 'unix:///run/docker.sock'])('parses %s as a Unix 
 test.each(['ssh://host', 'tcp://', 'unix://x', 'tcp://h:99999', 'npipe:////./pipe/docker_engine', ''])(
   'rejects the invalid engine address "%s"',
   (text) => {
-    expect(() => new Engine(text)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
+    expect(() => new ContainerEngine(text)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
   },
 )
 
@@ -56,7 +56,7 @@ test.each([
 ])('requests /version before any other call (response: %j)', async (version, path) => {
   const fake = await FakeEngine.start()
   fake.version = version
-  await new Engine(fake.path).list(never)
+  await new ContainerEngine(fake.path).list(never)
   expect(fake.paths).toEqual(['/version', path])
 })
 
@@ -75,9 +75,9 @@ test('connects to an engine over TLS with the certificates from a directory', as
     server.listen(0, '127.0.0.1', () => done((server.address() as { readonly port: number }).port))
   })
   onTestFinished(() => void server.close())
-  const { containers } = await new Engine(`tcp://127.0.0.1:${port}`, readEngineTls(folder)).list(never)
+  const { containers } = await new ContainerEngine(`tcp://127.0.0.1:${port}`, readEngineTls(folder)).list(never)
   expect([...containers.keys()]).toEqual(['a'])
-  await expect(new Engine(`https://127.0.0.1:${port}`).list(never)).rejects.toMatchObject({
+  await expect(new ContainerEngine(`https://127.0.0.1:${port}`).list(never)).rejects.toMatchObject({
     code: 'MUSTER_REGISTER_ENGINE',
   })
 })

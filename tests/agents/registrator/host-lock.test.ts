@@ -1,13 +1,13 @@
 /** Tests the lock that allows one registrator per host name, and the cleanup of keys that an earlier registrator left behind. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type AgentLog, SILENT } from '../../../src/agents/log.ts'
+import { type AgentLog, SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
@@ -16,7 +16,7 @@ const never = new AbortController().signal
 const AWAY = new ClientError('MUSTER_CLIENT_UNREACHABLE', 'away', { definite: true, retriable: true })
 const KEY = '/services/_agents/h1'
 
-function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT): HostLock {
+function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT_LOG): HostLock {
   const hostLock = new HostLock({ store, prefix: '/services', hostName: 'h1', ttl, log })
   onTestFinished(() => hostLock.close())
   return hostLock
@@ -25,7 +25,7 @@ function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT): HostLock {
 test('the host lock is acquired, refreshed and released', async () => {
   const store = new FakeKeyStore()
   const hostLock = owner(store)
-  await hostLock.claim(never)
+  await hostLock.acquire(never)
   await eventually('heartbeats', () => store.calls.filter((call) => call === `refresh ${KEY}`).length >= 3)
   store.keys.delete(KEY)
   await eventually('it is back', () => store.keys.has(KEY))
@@ -35,14 +35,14 @@ test('the host lock is acquired, refreshed and released', async () => {
 
 test('a second registrator with the same host name is refused while the first is alive', async () => {
   const store = new FakeKeyStore()
-  await owner(store).claim(never)
-  await expect(owner(store).claim(never)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_DUPLICATE_AGENT' })
+  await owner(store).acquire(never)
+  await expect(owner(store).acquire(never)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_DUPLICATE_AGENT' })
 })
 
 test('a new registrator waits for the lock of a killed one to expire, then takes over', async () => {
   const store = new FakeKeyStore()
   store.keys.set(KEY, JSON.stringify({ id: 'dead', ttl: 1 }))
-  const claimed = owner(store).claim(never)
+  const claimed = owner(store).acquire(never)
   await eventually('it waits', () => store.calls.filter((call) => call === `claim ${KEY}`).length >= 2)
   store.keys.delete(KEY)
   await claimed
@@ -52,13 +52,13 @@ test('a new registrator waits for the lock of a killed one to expire, then takes
 test('claim() waits for an unreachable store until it is aborted', async () => {
   const store = new FakeKeyStore()
   store.goAway()
-  const claimed = owner(store).claim(never)
+  const claimed = owner(store).acquire(never)
   await eventually('tries', () => store.calls.length >= 2)
   store.comeBack()
   await claimed
   const over = new AbortController()
   store.goAway()
-  const other = owner(store).claim(over.signal)
+  const other = owner(store).acquire(over.signal)
   over.abort(new Error('enough'))
   await expect(other).rejects.toThrow('enough')
 })
@@ -66,8 +66,8 @@ test('claim() waits for an unreachable store until it is aborted', async () => {
 test('an agent that loses its lock logs once, leaves it to the new holder, and reacquires it when free', async () => {
   const store = new FakeKeyStore()
   const lines: string[] = []
-  const hostLock = owner(store, 1, { ...SILENT, warn: (_, line) => void lines.push(line) })
-  await hostLock.claim(never)
+  const hostLock = owner(store, 1, { ...SILENT_LOG, warn: (_, line) => void lines.push(line) })
+  await hostLock.acquire(never)
   expect(await hostLock.isOurs(never)).toBe(true)
   store.keys.set(KEY, 'another')
   await eventually('it noticed', () => lines.length > 0)
@@ -86,22 +86,22 @@ test('after a kill -9, the next registrator gets the lock and registers everythi
   onTestFinished(() => void vi.useRealTimers())
   const store = new FakeKeyStore()
   store.expires = true
-  const settings = resolveAnnounceOptions({})
+  const settings = resolveRegistrationOptions({})
   const services = Array.from({ length: 100 }, (_, at) => {
     return resolveService({ name: 'web', id: `h1:${at}`, host: '10.0.0.5', port: 1 + at, agent: 'h1' }, settings.ttl)
   })
   const start = (process: KeyStore) => {
-    const agent = new Agent({ store: process, settings, log: SILENT, shutdownMs: 1_000 })
+    const agent = new Agent({ store: process, settings, log: SILENT_LOG, shutdownMs: 1_000 })
     onTestFinished(async () => void (await agent.close(false)))
     const hostLock = new HostLock({
       store: process,
       prefix: '/services',
       hostName: 'h1',
       ttl: settings.ttl,
-      log: SILENT,
+      log: SILENT_LOG,
     })
     onTestFinished(() => hostLock.close())
-    const announced = hostLock.claim(never).then(() => agent.replace(services))
+    const announced = hostLock.acquire(never).then(() => agent.replace(services))
     return { agent, announced }
   }
   const pass = async (seconds: number): Promise<void> => {
@@ -128,10 +128,10 @@ test('after a kill -9, the next registrator gets the lock and registers everythi
 
 test("only a registrator's own stale entries are removed", async () => {
   const store = new FakeKeyStore()
-  const agent = new Agent({ store, settings: resolveAnnounceOptions({}), log: SILENT, shutdownMs: 1_000 })
+  const agent = new Agent({ store, settings: resolveRegistrationOptions({}), log: SILENT_LOG, shutdownMs: 1_000 })
   onTestFinished(async () => void (await agent.close(false)))
   agent.add(resolveService({ name: 'web', id: 'h1:live:80', host: '10.0.0.5', port: 80, agent: 'h1' }, 30))
-  await agent.settled()
+  await agent.untilStored()
   const record = (id: string, by: string): string =>
     renderRecord(makeInstance({ name: 'web', id, host: '10.0.0.5', port: 1, ttl: 30, agent: by }))
   const put = (id: string, meta: string | undefined, value: string | undefined = '10.0.0.5:1'): void => {
@@ -146,7 +146,7 @@ test("only a registrator's own stale entries are removed", async () => {
   put('h2:other:80', record('h2:other:80', 'h2'))
   store.keys.set('/services/json/h1:ours:80', record('h1:ours:80', 'h1'))
   store.keys.set('/services/json/h1:sidecar:80', record('h1:sidecar:80', ''))
-  const removed = await removeStale({ store, prefix: '/services', hostName: 'h1', agent, log: SILENT }, never)
+  const removed = await removeStale({ store, prefix: '/services', hostName: 'h1', agent, log: SILENT_LOG }, never)
   expect(removed).toBe(4)
   expect([...store.keys.keys()].sort()).toEqual([
     '/services/json/h1:sidecar:80',

@@ -5,7 +5,7 @@ import { type ContainerRules, servicesOf } from '../../../src/agents/registrator
 
 const RULES: ContainerRules = {
   ...{ hostName: 'h1', ip: '', ownAddress: '10.0.0.5', internal: false, explicit: false, ipLabel: '', tags: '' },
-  ...{ checkDefault: undefined, deregisterAfter: undefined, allowsCommands: false },
+  ...{ defaultCheck: undefined, deregisterAfter: undefined, allowsCommands: false },
 }
 
 interface Given {
@@ -169,9 +169,9 @@ describe('health checks from container metadata', () => {
   })
 
   test('take precedence over HEALTHCHECK, which takes precedence over the default check', () => {
-    expect(services({ health: 'healthy' }, { checkDefault: { tcp: true } })).toMatchObject([{ checkedElsewhere: true }])
-    expect(services({ health: 'healthy' }, { checkDefault: { tcp: true } })[0]?.check).toBeUndefined()
-    expect(services({}, { checkDefault: { tcp: true } })).toMatchObject([
+    expect(services({ health: 'healthy' }, { defaultCheck: { tcp: true } })).toMatchObject([{ checkedElsewhere: true }])
+    expect(services({ health: 'healthy' }, { defaultCheck: { tcp: true } })[0]?.check).toBeUndefined()
+    expect(services({}, { defaultCheck: { tcp: true } })).toMatchObject([
       { check: { tcp: true }, checkedElsewhere: false },
     ])
     const own = { health: 'healthy', env: ['SERVICE_CHECK_TCP=true'] }
@@ -180,14 +180,14 @@ describe('health checks from container metadata', () => {
 
   test('skip the default check for UDP ports, unless it targets another address', () => {
     const ports = { '53/udp': [{ HostPort: '53' }] }
-    for (const checkDefault of [{ tcp: true }, { http: '/health' }])
-      expect(services({ ports }, { checkDefault })[0]?.check).toBeUndefined()
+    for (const defaultCheck of [{ tcp: true }, { http: '/health' }])
+      expect(services({ ports }, { defaultCheck: defaultCheck })[0]?.check).toBeUndefined()
     const elsewhere = { http: 'http://127.0.0.1:8080/health' }
-    expect(services({ ports }, { checkDefault: elsewhere })).toMatchObject([{ check: elsewhere }])
+    expect(services({ ports }, { defaultCheck: elsewhere })).toMatchObject([{ check: elsewhere }])
   })
 
   test('use the default deregisterAfter unless the container sets its own', () => {
-    const rules = { checkDefault: { tcp: true }, deregisterAfter: 60 }
+    const rules = { defaultCheck: { tcp: true }, deregisterAfter: 60 }
     expect(services({}, rules)).toMatchObject([{ check: { tcp: true, deregisterAfter: 60 } }])
     const env = ['SERVICE_CHECK_HTTP=/']
     expect(services({ env }, rules)).toMatchObject([{ check: { deregisterAfter: 60 } }])

@@ -4,12 +4,12 @@
  * Each row has a container on a fake engine, the command-line options, and all addresses expected in the store.
  */
 import { describe, expect, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import type { Container } from '../../../src/agents/registrator/container.ts'
 import type { ContainerRules } from '../../../src/agents/registrator/metadata.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { followerRig } from '../../support/follower-rig.ts'
 
@@ -68,13 +68,13 @@ async function keysFor(said: Said, { registry = 'etcd://h:2379/services', ...rul
   const { layout, prefix, domain } = parseRegistry(registry)
   const store = new FakeKeyStore()
   const place = { ...(prefix === undefined ? {} : { prefix }), ...(domain === undefined ? {} : { domain }) }
-  const settings = resolveAnnounceOptions({ layouts: [layout], ...place })
-  const agent = new Agent({ store, settings, log: SILENT, shutdownMs: 1_000 })
+  const settings = resolveRegistrationOptions({ layouts: [layout], ...place })
+  const agent = new Agent({ store, settings, log: SILENT_LOG, shutdownMs: 1_000 })
   const { fake, follower } = await followerRig({ agent }, rules)
   fake.runAs(containerOf({ name: 'other', ports: [], address: '172.17.0.9' }, OTHER))
   fake.runAs(containerOf(said))
   await follower.start()
-  await agent.settled()
+  await agent.untilStored()
   const addresses = [...store.keys].filter(([path]) => !path.includes('/_meta/'))
   return Object.fromEntries(
     addresses.map(([path, value = '']) => [path, value.replace(/^(\{"host":"[^"]*","port":\d+),.*\}$/, '$1}')]),
@@ -191,7 +191,7 @@ const ADDRESSES: readonly Row[] = [
     'bound to IPv6 alone',
     { ports: ['[::]:8000:80'] },
     { '/services/nginx/h1:web:80': '[fd00::5]:8000' },
-    { ownAddress6: 'fd00::5' },
+    { ownIpv6Address: 'fd00::5' },
   ],
   [
     "the host's network",

@@ -41,7 +41,7 @@ test('interval mode: after a config reread during a round, a failed reload is re
   lookEverySoOften(rig)
   await eventually('the check', async () => (await rig.read('began')) !== undefined)
   const old = rig.agent.jobs
-  const reread = rig.agent.reread('every', rig.over.signal)
+  const reread = rig.agent.reloadDirectory('every', rig.over.signal)
   await writeFile(rig.path('go'), '')
   await reread
   await eventually('two failures', () => stateOf(rig, 1).failures >= 2)
@@ -49,7 +49,7 @@ test('interval mode: after a config reread during a round, a failed reload is re
     old.map(({ state }) => state.replaced),
     'what was not begun is left to the new ones',
   ).toEqual([1, 0])
-  expect(stateOf(rig, 1)).toMatchObject({ owesReload: true, replaced: 1, reloads: 0 })
+  expect(stateOf(rig, 1)).toMatchObject({ isReloadPending: true, replaced: 1, reloads: 0 })
   await writeFile(rig.path('ready'), '')
   await eventually('the reload', () => stateOf(rig, 1).reloads === 1)
   expect(stateOf(rig, 0)).toMatchObject({ replaced: 1, failures: 0 })
@@ -62,10 +62,10 @@ test('a reload that fails during a config reread is logged once and retried by t
   await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "${reload}"`)
   lookEverySoOften(rig)
   await eventually('the reload', async () => (await rig.read('tries')) === 'x\n')
-  const reread = rig.agent.reread('every', rig.over.signal)
+  const reread = rig.agent.reloadDirectory('every', rig.over.signal)
   await writeFile(rig.path('go'), '')
   await reread
-  expect(stateOf(rig)).toMatchObject({ owesReload: true, failures: 1, error: { code: 'MUSTER_RENDER_RELOAD' } })
+  expect(stateOf(rig)).toMatchObject({ isReloadPending: true, failures: 1, error: { code: 'MUSTER_RENDER_RELOAD' } })
   await writeFile(rig.path('ready'), '')
   await eventually('the reload', () => stateOf(rig).reloads === 1)
   const failure = 'error the file is in place, but its readers may not have noticed: reload_cmd ended with status 1'
@@ -75,7 +75,7 @@ test('a reload that fails during a config reread is logged once and retried by t
 test('a reread before the first load of the config directory is ignored', async () => {
   const rig = await startRenderRig()
   await rig.template('web', 'one', '')
-  await rig.agent.reread('follow', rig.over.signal)
+  await rig.agent.reloadDirectory('follow', rig.over.signal)
   expect(rig.agent.jobs).toEqual([])
   rig.follow()
   await eventually('the file', async () => (await rig.read('web')) === 'one')
@@ -89,7 +89,7 @@ describe.each(['once', 'every'] as const)('shutdown while a check command is run
     await rig.template('a', LIST, `keys = ["/s"]\ncheck_cmd = "echo $$ >${rig.path('pid')}; ${check}"`)
     await rig.template('b', LIST, 'keys = ["/s"]\nreload_cmd = "true"')
     const { signal } = rig.over
-    const looking = mode === 'once' ? rig.agent.once(signal) : rig.agent.poll(3_600_000, signal)
+    const looking = mode === 'once' ? rig.agent.renderOnce(signal) : rig.agent.poll(3_600_000, signal)
     const pid = await eventually('the check', async () => Number(await rig.read('pid')) || undefined)
     return { rig, looking, pid }
   }

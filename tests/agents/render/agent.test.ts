@@ -62,7 +62,7 @@ test('a template without keys is rendered at startup and when the config directo
   rig.follow()
   await until(rig, 'web', 'one')
   await writeFile(rig.path('templates/web.tmpl'), 'two')
-  await rig.agent.reread('follow', rig.over.signal)
+  await rig.agent.reloadDirectory('follow', rig.over.signal)
   await until(rig, 'web', 'two')
   expect(rig.agent.jobs.map(({ resource }) => rig.agent.seenIndex(resource))).toEqual([0])
 })
@@ -93,7 +93,7 @@ test('a thousand changes in one second cause only a few reloads and end with the
     if (n % 10 === 9) await until10(beganMs + n)
   }
   await until(rig, 'web', '999')
-  await eventually('the last reload', () => !stateOf(rig).owesReload)
+  await eventually('the last reload', () => !stateOf(rig).isReloadPending)
   expect(stateOf(rig).reloads).toBeLessThanOrEqual(6)
 })
 
@@ -252,18 +252,18 @@ describe('a reload', () => {
     rig.follow()
     await until(rig, 'web', '1;')
     await eventually('the error', () => stateOf(rig).error?.code === 'MUSTER_RENDER_RELOAD')
-    expect(stateOf(rig)).toMatchObject({ owesReload: true, reloads: 0, replaced: 1, lastIndex: 0 })
+    expect(stateOf(rig)).toMatchObject({ isReloadPending: true, reloads: 0, replaced: 1, lastIndex: 0 })
     await writeFile(rig.path('ready'), '')
     await eventually('its end', () => stateOf(rig).error === undefined)
-    expect(stateOf(rig)).toMatchObject({ owesReload: false, replaced: 1, reloads: 1 })
+    expect(stateOf(rig)).toMatchObject({ isReloadPending: false, replaced: 1, reloads: 1 })
   })
 
   test('is not counted when there is no child process to signal', async () => {
     const rig = await startRenderRig({ reloadPorts: { notifyChild: async () => false } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, 'keys = ["/s"]')
-    expect(await rig.agent.once(rig.over.signal)).toBe(true)
-    expect(stateOf(rig)).toMatchObject({ replaced: 1, reloads: 0, owesReload: false })
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
+    expect(stateOf(rig)).toMatchObject({ replaced: 1, reloads: 0, isReloadPending: false })
   })
 
   test("sends the resource's reload_signal to the child process", async () => {
@@ -286,7 +286,7 @@ describe('the destination file', () => {
     await until(rig, 'web', '1;')
     expect((await stat(rig.path('web'))).mode & 0o777).toBe(0o640)
     expect(await rig.read('web.bak')).toBe('before')
-    await eventually('the end', () => !stateOf(rig).owesReload)
+    await eventually('the end', () => !stateOf(rig).isReloadPending)
     expect((await readdir(rig.folder)).toSorted()).toEqual(['conf.d', 'templates', 'web', 'web.bak'])
   })
 
@@ -294,7 +294,7 @@ describe('the destination file', () => {
     const rig = await startRenderRig({ settings: { noop: true } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, `keys = ["/s"]\nreload_cmd = "echo x >${rig.path('reloads')}"`)
-    expect(await rig.agent.once(rig.over.signal)).toBe(true)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
     expect((await readdir(rig.folder)).toSorted()).toEqual(['conf.d', 'templates'])
     expect(rig.log.lines).toContain('info would be replaced (noop)')
   })
@@ -303,7 +303,7 @@ describe('the destination file', () => {
     const rig = await startRenderRig({ settings: { syncOnly: true } })
     await rig.client.set('/s/a', '1')
     await rig.template('web', LIST, `keys = ["/s"]\ncheck_cmd = "false"\nreload_cmd = "echo x >${rig.path('reloads')}"`)
-    expect(await rig.agent.once(rig.over.signal)).toBe(true)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
     expect([await rig.read('web'), await rig.read('reloads')]).toEqual(['1;', undefined])
   })
 })
@@ -314,13 +314,13 @@ describe('the config directory', () => {
     await rig.client.set('/t/b', '2')
     await rig.template('two', '{{getv "/t/b"}}', 'keys = ["/t"]')
     await rm(rig.path('conf.d/web.toml'))
-    await rig.agent.reread('follow', rig.over.signal)
+    await rig.agent.reloadDirectory('follow', rig.over.signal)
     await until(rig, 'two', '2')
     expect(rig.agent.jobs.map(({ resource }) => resource.name)).toEqual(['two.toml'])
     await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = 1')
     await writeFile(rig.path('conf.d/two.toml'), '[template')
     await rig.template('three', '{{getv "/t/b"}}', 'keys = ["/t"]')
-    await rig.agent.reread('follow', rig.over.signal)
+    await rig.agent.reloadDirectory('follow', rig.over.signal)
     expect(rig.log.lines).toContain('error bad.toml: src is not a string; its file is not written')
     expect(rig.log.lines).toContainEqual(
       expect.stringMatching(/^error .*two\.toml, line 1: .*; its earlier settings stay$/),
@@ -340,7 +340,7 @@ test('warns and keeps running when there is no template resource, or none with k
   const empty = 'warn there is no template resource (conf.d/*.toml): nothing to do'
   await eventually('the word of it', () => rig.log.lines.includes(empty))
   await rig.template('web', 'one', '')
-  await rig.agent.reread('follow', rig.over.signal)
+  await rig.agent.reloadDirectory('follow', rig.over.signal)
   await until(rig, 'web', 'one')
   expect(rig.log.lines).toContain('warn no template resource has keys: the files are written once and not updated')
 })
@@ -360,7 +360,7 @@ test('interval mode: renders immediately after the config directory is reread', 
   const looking = rig.agent.poll(3_600_000, rig.over.signal)
   await until(rig, 'web', '1;')
   await rig.template('two', LIST, 'keys = ["/s"]')
-  await rig.agent.reread('every', rig.over.signal)
+  await rig.agent.reloadDirectory('every', rig.over.signal)
   await until(rig, 'two', '1;')
   rig.over.abort()
   await looking
@@ -384,13 +384,13 @@ describe('agent.once()', () => {
     await rig.client.set('/s/a', '1')
     await rig.template('bad', '{{getv "/s/none"}}', 'keys = ["/s"]')
     await rig.template('good', LIST, 'keys = ["/s"]')
-    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
     expect([await rig.read('bad'), await rig.read('good')]).toEqual([undefined, '1;'])
   })
 
   test('returns false when there is no template resource', async () => {
     const rig = await startRenderRig()
-    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
   })
 
   test('returns false when a resource is invalid, but renders the others, even with an unknown owner', async () => {
@@ -398,7 +398,7 @@ describe('agent.once()', () => {
     await rig.client.set('/s/a', '1')
     await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = "web.tmpl"')
     await rig.template('web', LIST, 'keys = ["/s"]\nowner = "nginx-of-elsewhere"')
-    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
     expect(await rig.read('web')).toBe('1;')
     expect(rig.log.lines).toEqual([
       'warn owner "nginx-of-elsewhere" does not exist on this machine: the file keeps its owner',

@@ -47,7 +47,7 @@ test('renders a directory of typical public confd resources as confd 0.16 does',
     const text = toml.replaceAll('SRC', `${at}.tmpl`).replaceAll('OUT', rig.path(`out${at}`))
     await writeFile(rig.path(`conf.d/${at}.toml`), text)
   }
-  expect(await rig.agent.once(rig.over.signal)).toBe(false)
+  expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
   const { jobs, broken } = rig.agent
   const problems = new Map([
     ...broken.map(({ name, error }) => [name, error.message] as const),

@@ -19,7 +19,7 @@ test.for([
     await rig.client.set('/app/leader', 'x', { ttl: 60 })
     await rig.template('a', source, toml)
     if (isFollowed) rig.follow()
-    await (isFollowed ? rig.agent.ready : rig.agent.once(rig.over.signal))
+    await (isFollowed ? rig.agent.ready : rig.agent.renderOnce(rig.over.signal))
     expect(await rig.read('a')).toBe(expected)
   }
 })
@@ -90,7 +90,7 @@ test("`document` fails for a path that is not listed in the resource's keys", as
   const rig = await startRenderRig()
   await put(rig.client, 'l: [1]')
   await rig.template('a', '{{document "/app"}}', 'keys = ["/"]')
-  expect(await rig.agent.once(rig.over.signal)).toBe(false)
+  expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
   expect(rig.agent.problem).toContain('add it to the keys of the resource')
 })
 

@@ -48,7 +48,7 @@ describe('a check_cmd that reads the installed files, like `nginx -t`', () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', 'bad')
     await rig.template('web', VALUE, `keys = ["/s"]\ncheck_cmd = "! grep bad ${rig.path('web')}"`)
-    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
     expect([await rig.read('web'), await strangersIn(rig)]).toEqual([undefined, []])
     expect(rig.log.lines).toEqual(['error there is no file yet: check_cmd ended with status 1: bad'])
   })
@@ -86,7 +86,7 @@ describe('a file path substituted into check_cmd', () => {
   test('refers to the new file, even if its name contains shell syntax', async () => {
     const rig = await startRenderRig()
     await rig.template('a $(b)', 'good', 'check_cmd = "grep good {{.src}}"')
-    expect([await rig.agent.once(rig.over.signal), await rig.read('a $(b)')]).toEqual([true, 'good'])
+    expect([await rig.agent.renderOnce(rig.over.signal), await rig.read('a $(b)')]).toEqual([true, 'good'])
   })
 })
 
@@ -99,7 +99,7 @@ describe('a reload_cmd that fails', () => {
     await eventually('a failure', () => failures(rig) >= 1)
     expect(rig.log.lines).toContain('error the last good file is back in place: reload_cmd ended with status 1: bad')
     expect(await rig.read('seen')).toMatch(/^goodbadgood/)
-    expect(rig.agent.jobs[0]?.state.owesReload).toBe(false)
+    expect(rig.agent.jobs[0]?.state.isReloadPending).toBe(false)
     await rig.client.set('/s/a', 'good')
     await eventually('no error', () => rig.agent.jobs[0]?.state.error === undefined)
     expect([await rig.read('web'), await strangersIn(rig)]).toEqual(['good', []])
@@ -112,6 +112,6 @@ describe('a reload_cmd that fails', () => {
     await eventually('a failure', () => failures(rig) >= 1)
     const standing = 'the last good file is back in place, but its readers may not have noticed'
     expect(rig.log.lines).toContain(`error ${standing}: reload_cmd ended with status 1`)
-    expect(rig.agent.jobs[0]?.state.owesReload).toBe(true)
+    expect(rig.agent.jobs[0]?.state.isReloadPending).toBe(true)
   })
 })

@@ -13,9 +13,9 @@ test.each([
     const place = (text) => files.trackPlacement(new Map([['/app.conf', text]]), async () => {})
     await place('old')
     await files.start()
-    if (haveFailed) expect(supervisor.rescue(1)).toBe(false)
+    if (haveFailed) expect(supervisor.tryRecoverFromCrash(1)).toBe(false)
     await place('new')
     await files.restart()
-    expect(supervisor.rescue(1)).toBe(arePutBack)
+    expect(supervisor.tryRecoverFromCrash(1)).toBe(arePutBack)
   },
 )

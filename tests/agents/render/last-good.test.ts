@@ -4,7 +4,7 @@
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { LastGoodKeys } from '../../../src/agents/render/last-good.ts'
 import { parseConfdTemplate, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
@@ -21,10 +21,10 @@ test.each([
   ['vanished without an event', [gone(99, { isReread: true })], true],
   ['were lost, and the directory was made anew', [gone(3), gone(4, { missing: false })], false],
 ])('uses the last good keys only if data loss is suspected: keys that %s', (_, snapshots, areKept) => {
-  const lastGood = new LastGoodKeys(SILENT)
+  const lastGood = new LastGoodKeys(SILENT_LOG)
   const used = [GOOD, ...snapshots].map((snapshot) => {
     const read = lastGood.read('file', { snapshot: () => snapshot }, ['/app'])
-    lastGood.keep('file', ['/app'], read)
+    lastGood.recordGood('file', ['/app'], read)
     return read[0]
   })
   expect([used.at(-1) === GOOD, lastGood.isInUse]).toEqual([areKept, areKept])

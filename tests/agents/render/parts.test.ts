@@ -38,20 +38,20 @@ describe('debouncing', () => {
   test('runs once after no change has arrived for the minimum wait', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
-    debounce.change()
+    debounce.recordChange()
     vi.advanceTimersByTime(15)
-    debounce.change()
+    debounce.recordChange()
     vi.advanceTimersByTime(15)
-    expect([run.mock.calls.length, debounce.waits]).toEqual([0, true])
+    expect([run.mock.calls.length, debounce.isPending]).toEqual([0, true])
     vi.advanceTimersByTime(5)
-    expect([run.mock.calls.length, debounce.waits]).toEqual([1, false])
+    expect([run.mock.calls.length, debounce.isPending]).toEqual([1, false])
   })
 
   test('runs after the maximum wait even if changes never stop', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     for (let ms = 0; ms <= 1_000; ms += 1) {
-      debounce.change()
+      debounce.recordChange()
       vi.advanceTimersByTime(1)
     }
     expect(run).toHaveBeenCalledTimes(1)
@@ -62,13 +62,13 @@ describe('debouncing', () => {
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     // Changes with gaps that are just too long for the shortest wait: a run each would be 50 in a second.
     for (let at = 0; at < 100; at += 1) {
-      debounce.change()
+      debounce.recordChange()
       vi.advanceTimersByTime(21)
     }
     expect(run.mock.calls.length).toBeLessThan(8)
     vi.advanceTimersByTime(3_000)
     run.mockClear()
-    debounce.change()
+    debounce.recordChange()
     vi.advanceTimersByTime(20)
     expect(run).toHaveBeenCalledTimes(1)
   })
@@ -76,7 +76,7 @@ describe('debouncing', () => {
   test('does not run after stop()', () => {
     const run = vi.fn()
     const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
-    debounce.change()
+    debounce.recordChange()
     debounce.stop()
     vi.advanceTimersByTime(5_000)
     expect(run).not.toHaveBeenCalled()
@@ -278,7 +278,7 @@ describe('runCommand()', () => {
   test('returns the exit status and a bounded tail of the output', async () => {
     expect(await runCommand('echo out; echo err >&2; exit 3', 10_000)).toEqual({
       ok: false,
-      how: 'ended with status 3',
+      exitDescription: 'ended with status 3',
       output: 'out\nerr',
     })
     const { ok, output } = await runCommand('yes | head -c 1000000; echo last', 10_000)

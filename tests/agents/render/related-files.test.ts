@@ -29,7 +29,7 @@ async function startPair(more = '') {
   }
 }
 
-const isIdle = ({ agent }: RenderRig): boolean => agent.jobs.every(({ state }) => !state.owesReload)
+const isIdle = ({ agent }: RenderRig): boolean => agent.jobs.every(({ state }) => !state.isReloadPending)
 const errorsOf = ({ agent }: RenderRig) => agent.jobs.map(({ state }) => state.error?.code)
 
 test('two related files share one check and one reload, which never see a mixed pair', async () => {
@@ -49,17 +49,17 @@ test('two related files share one check and one reload, which never see a mixed 
 
 test('--onetime also reloads related files once, after both are written', async () => {
   const { rig, reloads, both } = await startPair()
-  expect(await rig.agent.once(rig.over.signal)).toBe(true)
+  expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
   await both('2')
-  expect(await rig.agent.once(rig.over.signal)).toBe(true)
+  expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
   expect(await reloads()).toEqual(['1/1', '2/2'])
 })
 
 test('when the reload fails, all related files are rolled back and the reload runs again', async () => {
   const { rig, reloads, both } = await startPair()
-  await rig.agent.once(rig.over.signal)
+  await rig.agent.renderOnce(rig.over.signal)
   await both('bad')
-  expect(await rig.agent.once(rig.over.signal)).toBe(false)
+  expect(await rig.agent.renderOnce(rig.over.signal)).toBe(false)
   expect([await reloads(), await rig.read('cert'), await rig.read('key')]).toEqual([
     ['1/1', 'bad/bad', '1/1'],
     '1',
@@ -125,7 +125,7 @@ test('the destination directory is created only with create_dest_dirs', async ()
     const toml = rig.path(`conf.d/${name}.toml`)
     await writeFile(toml, (await readFile(toml, 'utf8')).replace(rig.path(name), rig.path(`new-${name}/deep/file`)))
   }
-  await rig.agent.once(rig.over.signal)
+  await rig.agent.renderOnce(rig.over.signal)
   expect([await rig.read('new-a/deep/file'), errorsOf(rig)]).toEqual(['text', [undefined, 'MUSTER_RENDER_WRITE']])
 })
 
@@ -141,7 +141,7 @@ test('toJSON and toYAML keep string values as strings', async () => {
     '{{tree "/app" | toYAML}}\none: {{getv "/app/db/motd" | toYAML}}\nnumber: {{toJSON 1}}',
     'keys = ["/app"]',
   )
-  await rig.agent.once(rig.over.signal)
+  await rig.agent.renderOnce(rig.over.signal)
   expect(JSON.parse((await rig.read('json')) ?? '')).toEqual(app)
   expect(parse((await rig.read('yaml')) ?? '', { version: '1.1' })).toEqual({ ...app, one: app.db.motd, number: 1 })
 })

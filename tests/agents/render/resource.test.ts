@@ -39,7 +39,7 @@ reload_cmd = "/usr/sbin/service nginx restart"`
       keys: ['/production/nginx', '/production/services/web'],
       prefix: '/production',
       mode: 0o644,
-      makesFolder: false,
+      createsDestDirs: false,
       uid: 0,
       gid: undefined,
       checkCommand: '/usr/sbin/nginx -t -c {{.src}}',
@@ -52,7 +52,7 @@ reload_cmd = "/usr/sbin/service nginx restart"`
       wait: { minMs: 20, maxMs: 1_000 },
       backup: false,
       errorOnMissingKey: true,
-      commandMs: 60_000,
+      commandTimeoutMs: 60_000,
       warnings: [],
     })
   })
@@ -94,7 +94,7 @@ command_timeout = "5s"`
       reload: { signal: 'SIGHUP', pidFile: '/run/web.pid', container: 'web' },
       backup: true,
       errorOnMissingKey: false,
-      commandMs: 5_000,
+      commandTimeoutMs: 5_000,
     })
   })
 

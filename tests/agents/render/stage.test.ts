@@ -127,7 +127,7 @@ describe('a staged file', () => {
     const sameAs = async (text: string, mode: number | undefined): Promise<boolean> => {
       const staged = await stageFile({ ...rule(dest), mode }, text)
       await staged.discard()
-      return staged.same
+      return staged.isUnchanged
     }
     expect([await sameAs('x', undefined), await sameAs('x', 0o640), await sameAs('y', undefined)]).toEqual([
       true,
@@ -166,7 +166,7 @@ test.each(['renamed', 'overwritten'])(
     await writeFile(rig.path('web'), 'a longer text')
     if (how === 'overwritten') mounted.add(rig.path('web'))
     broken.add(how === 'overwritten' ? rig.path('web') : rig.folder)
-    expect(await rig.agent.once(rig.over.signal)).toBe(true)
+    expect(await rig.agent.renderOnce(rig.over.signal)).toBe(true)
     expect([await rig.read('web'), await rig.read('reloads')]).toEqual(['1', 'x\n'])
     expect(rig.log.lines).toContain('warn the file is in place, but may be lost in a power failure: EIO: i/o error')
   },
@@ -185,9 +185,9 @@ test.skipIf(!hasNamespaces)(
       const rule = { dest, mode: 0o640, uid: undefined, gid: undefined, backup: false }
       for (const text of ['after', 'after', 'x']) {
         const staged = await stageFile(rule, text)
-        if (!staged.same) await staged.replace()
+        if (!staged.isUnchanged) await staged.replace()
         await staged.discard()
-        console.log(text, staged.same, (statSync(dest).mode & 0o7777).toString(8))
+        console.log(text, staged.isUnchanged, (statSync(dest).mode & 0o7777).toString(8))
       }`
     await writeFile(join(folder, 'script.ts'), script)
     const command = `mount --bind "${folder}/file" "${folder}/mounted" && exec ${quoted(NODE)} "${folder}/script.ts"`

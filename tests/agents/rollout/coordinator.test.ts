@@ -1,7 +1,7 @@
 /** Tests the state that a rollout coordinator leaves in the store. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Coordinator } from '../../../src/agents/rollout/coordinator.ts'
-import { keysOf, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
+import { cohortKeysOf, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { settingsOf } from '../../../src/rollout/settings.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
@@ -10,7 +10,7 @@ const version = (value, index) => ({ index, settings: settingsOf(new Map([['/app
 
 test('the saved values of a version are deleted even if it was reverted between two cleanup passes', async () => {
   const { client, log } = await startRenderRig()
-  const { values, state } = keysOf(LANE)
+  const { values, state } = cohortKeysOf(LANE)
   const stored = async () => (await client.get(values(''))).node.nodes.map(({ key }) => key)
   let now = version('one', 1)
   const good = values(now.settings.id)
@@ -20,15 +20,25 @@ test('the saved values of a version are deleted even if it was reverted between 
     if (now.index === 2) now = version('one', 3)
     return read
   }
-  const program = { settled, newest: () => now }
+  const program = { debounced: settled, newest: () => now }
   await client.set(values('left-over'), 'shows when the first sweep is done')
-  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
+  const options = {
+    client,
+    log,
+    program,
+    group: 'web',
+    name: 'a',
+    paths: ['/app'],
+    live: [],
+    batchFraction: 1,
+    ttlSeconds: 15,
+  }
   const lead = new Coordinator(options, LANE, () => undefined)
   onTestFinished(() => lead.close())
   await expect.poll(stored).toEqual([good])
 
   now = version('secret', 2)
-  lead.poke()
+  lead.wake()
   await expect.poll(async () => JSON.parse((await client.get(state)).value).target.index).toBe(3)
   await expect.poll(stored).toEqual([good])
 })
@@ -36,17 +46,27 @@ test('the saved values of a version are deleted even if it was reverted between 
 /** A lead whose copy reads three keys. A version is their values in one line. */
 async function leading() {
   const { client, log } = await startRenderRig()
-  const keys = keysOf(LANE)
+  const keys = cohortKeysOf(LANE)
   const state = async () => JSON.parse((await client.get(keys.state)).value)
   let now: { index: number } | undefined
-  const program = { settled: () => now, newest: () => now }
-  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
+  const program = { debounced: () => now, newest: () => now }
+  const options = {
+    client,
+    log,
+    program,
+    group: 'web',
+    name: 'a',
+    paths: ['/app'],
+    live: [],
+    batchFraction: 1,
+    ttlSeconds: 15,
+  }
   const lead = new Coordinator(options, LANE, () => undefined)
   onTestFinished(() => lead.close())
   const read = (values) => {
     const pairs = values.split(' ').map((value, at) => [`/app/${at}`, value])
     now = { index: (now?.index ?? 0) + 1, settings: settingsOf(new Map([['/app', pairs]])) }
-    lead.poke()
+    lead.wake()
   }
   const begun = () => expect.poll(state).toMatchObject({ target: { index: now.index } })
   const refuse = async (values) => {

@@ -17,19 +17,28 @@ async function startCopy(supervisor, refresh = async () => {}, problem = () => {
   const follower = new PathFollower(new DocumentSource(client, log), log)
   await follower.follow(new Set(['/app']))
   const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 50, maxMs: 50 } }
-  const group = new RolloutGroup({ ...times, supervisor, client, log, group: 'web', name: 'a', share: 1, live: [] })
+  const group = new RolloutGroup({
+    ...times,
+    supervisor,
+    client,
+    log,
+    group: 'web',
+    name: 'a',
+    batchFraction: 1,
+    live: [],
+  })
   onTestFinished(async () => {
     await group.close()
     await follower.close()
   })
   const user = {
-    lastGood: { trust() {} },
+    lastGood: { setTrusted() {} },
     refresh,
     get problem() {
       return problem()
     },
   }
-  return { client, log, keys: group.stage(follower, ['/app'], user) }
+  return { client, log, keys: group.attach(follower, ['/app'], user) }
 }
 
 test('a rollout proceeds even if the keys never stop changing', async () => {
@@ -38,7 +47,7 @@ test('a rollout proceeds even if the keys never stop changing', async () => {
   await expect.poll(value).toBe('one')
 
   // With many instances, the next burst has begun whenever the lead looks.
-  const waits = vi.spyOn(Debounce.prototype, 'waits', 'get').mockReturnValue(true)
+  const waits = vi.spyOn(Debounce.prototype, 'isPending', 'get').mockReturnValue(true)
   onTestFinished(() => waits.mockRestore())
   for (const wanted of ['two', 'three']) {
     await client.set('/app/value', wanted)

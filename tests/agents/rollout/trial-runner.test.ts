@@ -1,6 +1,6 @@
 /** Tests how a rollout participant handles failures of its program. */
 import { expect, onTestFinished, test } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { GoodFiles } from '../../../src/agents/render/good-files.ts'
 import { TrialRunner } from '../../../src/agents/rollout/trial-runner.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
@@ -9,23 +9,23 @@ test('a participant stops refusing versions once the unconfirmed version it fell
   let check = 'passing'
   const program = {
     async applySettings() {},
-    trust() {},
+    setTrusted() {},
     problem() {},
     isUnchecked: () => false,
     mayBeRunning: () => false,
     runTrial: async () => (check === 'passing' ? undefined : 'no answer'),
-    vitals: () => ({ upMs: 1, check, output: 'no answer' }),
+    vitals: () => ({ uptimeMs: 1, check, output: 'no answer' }),
   }
   const over = new AbortController()
   onTestFinished(() => over.abort())
   const trials = new TrialRunner(
-    { name: 'a', program, settleMs: 0, log: { ...SILENT, error() {} } },
+    { name: 'a', program, settleMs: 0, log: { ...SILENT_LOG, error() {} } },
     over.signal,
     () => {},
   )
   const take = async (id, round) => {
     const state = { round, good: { id: 'one' }, target: { id } }
-    trials.observe(state)
+    trials.updateReport(state)
     trials.startUpdate(state, { id })
     await expect.poll(() => trials.report.trying).toBeUndefined()
   }
@@ -45,20 +45,20 @@ test("an unhealthy participant whose trial is accepted stays busy until the tria
   const program = {
     // Only the trial finds something to change.
     applySettings: async (_settings, isOnTrial) => isOnTrial && restart.promise,
-    trust() {},
+    setTrusted() {},
     problem() {},
     isUnchecked: () => false,
     mayBeRunning: () => false,
-    vitals: () => ({ upMs: 1, check: 'failing', output: 'no answer' }),
+    vitals: () => ({ uptimeMs: 1, check: 'failing', output: 'no answer' }),
   }
   const over = new AbortController()
   onTestFinished(() => over.abort())
-  const trials = new TrialRunner({ name: 'a', program, settleMs: 0, log: SILENT }, over.signal, () => {})
+  const trials = new TrialRunner({ name: 'a', program, settleMs: 0, log: SILENT_LOG }, over.signal, () => {})
   const state = { round: 2, good: { id: 'one' }, target: { id: 'two' } }
   trials.start({ good: { id: 'one' } })
-  trials.observe(state)
+  trials.updateReport(state)
   trials.startUpdate(state, { id: 'two' })
-  trials.observe({ ...state, round: 3, good: state.target, isAccepted: true })
+  trials.updateReport({ ...state, round: 3, good: state.target, isAccepted: true })
   trials.abort()
   await new Promise(setImmediate)
   expect(trials.report).toMatchObject({ trying: 2, unhealthy: expect.any(String) })
@@ -67,16 +67,16 @@ test("an unhealthy participant whose trial is accepted stays busy until the tria
 })
 
 test.each([
-  [{ upMs: NEVER_MS, check: 'passing' }, 'on trial'],
-  [{ upMs: NEVER_MS, check: 'failing' }, undefined],
-  [{ upMs: 1, check: 'passing' }, undefined],
+  [{ uptimeMs: NEVER_MS, check: 'passing' }, 'on trial'],
+  [{ uptimeMs: NEVER_MS, check: 'failing' }, undefined],
+  [{ uptimeMs: 1, check: 'passing' }, undefined],
 ])(
   'when a participant that started on a trial version restarts in state %j, its fallback is: %s',
   async (vitals, good) => {
     const files = new GoodFiles({ vitals, async start() {} }, NEVER_MS, async () => {})
-    files.trust(false)
+    files.setTrusted(false)
     await files.trackPlacement(new Map([['app.conf', 'on trial']]), () => files.start())
     await files.trackPlacement(new Map([['app.conf', 'typo']]), () => files.restart())
-    expect(files.good.get('app.conf')).toBe(good)
+    expect(files.lastGoodTexts.get('app.conf')).toBe(good)
   },
 )

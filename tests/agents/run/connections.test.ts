@@ -2,11 +2,11 @@
  * Tests the two connections of `muster run`: one stream shared by many subscribers, and requests that must not get stuck on a hung member.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
-import { resolveAnnounceOptions } from '../../../src/catalog/settings.ts'
+import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 import { secureClientOf, startSecureOdd } from '../../support/secure-odd-server.ts'
@@ -66,12 +66,12 @@ test('a deregistration request to one member gets only a quarter of the shutdown
     client,
     streams: new SharedStream(client),
     service,
-    settings: resolveAnnounceOptions({}),
-    log: SILENT,
+    settings: resolveRegistrationOptions({}),
+    log: SILENT_LOG,
   }
   using instance = new OwnInstance({ ...parts, shutdownMs: 16_000 })
-  instance.announce()
-  await instance.agent.settled()
+  instance.registerUnlisted()
+  await instance.agent.untilStored()
   const removals = vi.spyOn(client, 'cad')
   await instance.agent.close(true)
   expect(removals).toHaveBeenCalledWith(expect.any(String), expect.objectContaining({ timeoutMs: 4_000 }))

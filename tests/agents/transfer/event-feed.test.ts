@@ -96,7 +96,7 @@ function follow(source: FakeEtcd, fromIndex = source.index + 1, patienceMs = 1_0
   })
   const seen: number[] = []
   const taken = (): readonly number[] => {
-    seen.push(...queue.take().map(({ index }) => index))
+    seen.push(...queue.takeAll().map(({ index }) => index))
     return seen
   }
   return { feed, queue, heard, waits, running, taken, stop: () => over.abort() }
@@ -111,7 +111,7 @@ test('a backlog is read concurrently, and each event is delivered once and in or
   expect(taken()).toEqual(Array.from({ length: 500 }, (_, n) => first + n))
   expect(source.most).toBe(16)
   expect(feed.nextIndex).toBe(source.index + 1)
-  expect(feed.behind).toBeLessThanOrEqual(1)
+  expect(feed.lag).toBeLessThanOrEqual(1)
 })
 
 test('TTL refreshes, which use an index but produce no event, do not stall the feed', async () => {
@@ -169,7 +169,7 @@ test("reports lost events when the source's history no longer reaches the start 
   for (let n = 0; n < 30; n++) source.change(`/k${n}`)
   const { queue, running } = follow(source, first)
   await running
-  expect(queue.lost).toBe(`the source keeps no history from index ${first} on: gone [24/${first}]`)
+  expect(queue.lossReason).toBe(`the source keeps no history from index ${first} on: gone [24/${first}]`)
 })
 
 test('retries a briefly unreachable source, and fails with an error if it stays unreachable', async () => {
@@ -190,16 +190,16 @@ test('retries a briefly unreachable source, and fails with an error if it stays 
 test('the queue drops all events and reports them as lost when it exceeds its count or size limit', async () => {
   const queue = new EventQueue(3, 10_000)
   for (let index = 1; index <= 3; index++) queue.push(eventOf({ index, key: '/k' }), index)
-  expect([queue.length, queue.lost]).toEqual([3, undefined])
+  expect([queue.length, queue.lossReason]).toEqual([3, undefined])
   queue.push(eventOf({ index: 4, key: '/k' }), 4)
-  expect([queue.length, queue.lost]).toEqual([0, expect.stringContaining('more than 3 changes')])
+  expect([queue.length, queue.lossReason]).toEqual([0, expect.stringContaining('more than 3 changes')])
   queue.push(eventOf({ index: 5, key: '/k' }), 5)
-  expect(queue.take()).toEqual([])
+  expect(queue.takeAll()).toEqual([])
   const bytes = new EventQueue(1_000, 1_000)
   bytes.push({ action: 'set', node: { key: '/k', value: 'x'.repeat(300), modifiedIndex: 1 } }, 1)
-  expect(bytes.lost).toBeUndefined()
+  expect(bytes.lossReason).toBeUndefined()
   bytes.push({ action: 'delete', node: { key: `/${'k'.repeat(300)}`, modifiedIndex: 2 } }, 2)
-  expect(bytes.lost).toBeDefined()
+  expect(bytes.lossReason).toBeDefined()
 })
 
 test('queued events do not retain the previous value', () => {
@@ -207,5 +207,5 @@ test('queued events do not retain the previous value', () => {
   const prevNode = { key: '/k', value: 'x'.repeat(100_000), modifiedIndex: 1 }
   queue.push({ action: 'delete', node: { key: '/k', modifiedIndex: 2 }, prevNode }, 2)
   queue.push({ action: 'expire', node: { key: '/d', modifiedIndex: 3 }, prevNode: { key: '/d', dir: true } }, 3)
-  expect(queue.take().map(({ event }) => event.prevNode)).toEqual([{ dir: false }, { dir: true }])
+  expect(queue.takeAll().map(({ event }) => event.prevNode)).toEqual([{ dir: false }, { dir: true }])
 })

@@ -1,6 +1,6 @@
 /** Tests that an import never lets guests read a key that they cannot read on the source. */
 import { expect, test } from 'vitest'
-import { refuseExposure } from '../../../src/agents/transfer/exposure.ts'
+import { assertNoExposure } from '../../../src/agents/transfer/exposure.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 
 test.each([
@@ -14,7 +14,7 @@ test.each([
 ])(
   'with guest read access %j on the source and %j on the target, copying %s to %s is allowed',
   (source, target, from, to) => {
-    expect(() => refuseExposure(source, target, new PathMap(from, to))).not.toThrow()
+    expect(() => assertNoExposure(source, target, new PathMap(from, to))).not.toThrow()
   },
 )
 
@@ -30,6 +30,6 @@ test.each([
 ])(
   'with guest read access %j on the source and %j on the target, copying %s to %s is refused',
   (source, target, from, to, reason) => {
-    expect(() => refuseExposure(source, target, new PathMap(from, to))).toThrow(reason)
+    expect(() => assertNoExposure(source, target, new PathMap(from, to))).toThrow(reason)
   },
 )

@@ -106,7 +106,7 @@ test('a prefix that is absent from the file is rejected before anything is writt
   }
   expect(await rig.show()).toEqual(['/typo/', '/typo/precious=1'])
   for (const prefix of ['/', '/d', '/d/a', '/empty']) {
-    expect((await importInto(rig, content, { prefix })).verdict.equal, prefix).toBe(true)
+    expect((await importInto(rig, content, { prefix })).verification.equal, prefix).toBe(true)
   }
 })
 
@@ -114,8 +114,8 @@ test.for([false, true])(
   'the target directory of a whole-file import does not count as an extra node (mirror: %s)',
   async (mirror) => {
     const rig = await startTransferRig()
-    const { verdict } = await importInto(rig, await exported(treeOf('/a=1')), { toPrefix: '/old', mirror })
-    expect(verdict).toMatchObject({ equal: true, extras: 0 })
+    const { verification } = await importInto(rig, await exported(treeOf('/a=1')), { toPrefix: '/old', mirror })
+    expect(verification).toMatchObject({ equal: true, extras: 0 })
     expect(await rig.show()).toEqual(['/old/', '/old/a=1'])
   },
 )
@@ -123,7 +123,7 @@ test.for([false, true])(
 test('an empty export can be imported', async () => {
   const rig = await startTransferRig()
   for (const prefix of [undefined, '/']) {
-    expect((await importInto(rig, await exported(treeOf()), { prefix })).verdict.equal).toBe(true)
+    expect((await importInto(rig, await exported(treeOf()), { prefix })).verification.equal).toBe(true)
   }
 })
 
@@ -154,10 +154,10 @@ test("a mirror import keeps the target's hidden keys if the export could not lis
   await rig.client.set('/q/old', 'gone soon')
   const importing = async (hidden: boolean) =>
     importInto(rig, await exported(treeOf('/q/', '/q/a=1', '/q/_known/', '/q/_known/b=2'), hidden), { mirror: true })
-  expect((await importing(false)).verdict.equal).toBe(true)
+  expect((await importing(false)).verification.equal).toBe(true)
   const wanted = ['/q/', '/q/_known/', '/q/_known/b=2', '/q/a=1']
   expect(await rig.show()).toEqual([...wanted, '/q/_h/', '/q/_h/x=mine'].sort())
-  expect((await importing(true)).verdict.equal).toBe(true)
+  expect((await importing(true)).verification.equal).toBe(true)
   expect(await rig.show()).toEqual(wanted)
 })
 

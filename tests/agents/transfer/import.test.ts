@@ -45,8 +45,8 @@ test('an import copies, follows changes until the cut-over, then verifies', asyn
   await eventually('the changes', async () => (await target.show()).join() === '/_h/,/_h/x=2+500,/b=3')
   await source.client.set('/_h/y', '4')
   cutOver.request('now')
-  const { verdict, refusedCount } = await running
-  expect(verdict).toMatchObject({ equal: true, sourceNodes: 4, targetNodes: 4, extras: 0 })
+  const { verification, refusedCount } = await running
+  expect(verification).toMatchObject({ equal: true, sourceNodes: 4, targetNodes: 4, extras: 0 })
   expect(refusedCount).toBe(0)
   expect(await target.show()).toEqual(['/_h/', '/_h/x=2+500', '/_h/y=4', '/b=3'])
   expect(said).toEqual(['looking', 'copying', 'following', 'verifying'])
@@ -70,15 +70,15 @@ test('a quiet cut-over waits until the source stops changing', async () => {
   expect(said).not.toContain('verifying')
   writing = false
   await writes
-  expect((await running).verdict).toMatchObject({ equal: true, sourceNodes: 10 })
+  expect((await running).verification).toMatchObject({ equal: true, sourceNodes: 10 })
 })
 
 test('persistent differences are reported after a second verification', async () => {
   const { source, target, said, start } = await startPair()
   await source.client.set('/a', '1')
   await target.client.set('/a/b/c', 'mine').catch(() => undefined)
-  const { verdict, refused } = await start({ cutOver: new CutOver('now') })
-  expect(verdict).toMatchObject({ equal: false, differences: [{ path: '/a', kind: 'differs' }], extras: 2 })
+  const { verification, refused } = await start({ cutOver: new CutOver('now') })
+  expect(verification).toMatchObject({ equal: false, differences: [{ path: '/a', kind: 'differs' }], extras: 2 })
   expect(refused).toEqual([{ path: '/a', reason: expect.stringContaining('102') }])
   expect(said.filter((one) => one === 'verifying')).toHaveLength(2)
 }, 30_000)
@@ -95,7 +95,7 @@ test('refuses to copy between overlapping paths of the same cluster', async () =
   ] as const) {
     await expect(start({ ...itself, paths: new PathMap(from, to) })).rejects.toThrow('are the same cluster')
   }
-  expect((await start({ ...itself, paths: new PathMap('/a', '/ab') })).verdict.equal).toBe(true)
+  expect((await start({ ...itself, paths: new PathMap('/a', '/ab') })).verification.equal).toBe(true)
   expect(await source.show()).toEqual(['/a/', '/a/k=1', '/ab/', '/ab/k=1'])
 })
 
@@ -103,7 +103,7 @@ test('two different clusters with the same cluster id are not mistaken for one',
   const { source, target, start } = await startPair()
   Object.defineProperty(target.http.member, 'clusterId', { value: '1111' })
   await source.client.set('/a', '1')
-  expect((await start({ cutOver: new CutOver('now') })).verdict).toMatchObject({ equal: true, extras: 0 })
+  expect((await start({ cutOver: new CutOver('now') })).verification).toMatchObject({ equal: true, extras: 0 })
   expect(await target.show()).toEqual(['/a=1'])
 })
 
@@ -140,7 +140,7 @@ test('a prefix that is missing on the source is rejected, and mirror mode delete
   })
   expect(await target.show()).toEqual(['/typo/', '/typo/precious=1'])
   const services = { paths: new PathMap('/services/web', '/services/web'), cutOver: new CutOver('now') }
-  expect((await start(services)).verdict).toMatchObject({ equal: true, sourceNodes: 1 })
+  expect((await start(services)).verification).toMatchObject({ equal: true, sourceNodes: 1 })
 })
 
 test('a copied key that expired early is restored, and is removed when the source key is', async () => {
@@ -152,7 +152,7 @@ test('a copied key that expired early is restored, and is removed when the sourc
   await eventually('that it is back', async () => (await target.show()).includes('/d/k=1+1'))
   await source.client.delete('/d', { recursive: true })
   cutOver.request('now')
-  expect((await running).verdict).toMatchObject({ equal: true, extras: 0, targetNodes: 0 })
+  expect((await running).verification).toMatchObject({ equal: true, extras: 0, targetNodes: 0 })
   expect(await target.show()).toEqual([])
 })
 
@@ -173,8 +173,8 @@ test('hidden keys are copied, verified and removed even if the target cannot lis
   await source.client.set('/_late/z', '4')
   await source.client.delete('/_h/x')
   cutOver.request('now')
-  const { verdict } = await running
-  expect(verdict).toMatchObject({ equal: true, sourceNodes: 5, targetNodes: 5, extras: 0, settled: 0 })
+  const { verification } = await running
+  expect(verification).toMatchObject({ equal: true, sourceNodes: 5, targetNodes: 5, extras: 0, settled: 0 })
   expect(await target.show()).toEqual(['/_h/', '/_h/_deeper/', '/_h/_deeper/y=2', '/_late/', '/_late/z=4'])
 })
 
@@ -182,8 +182,8 @@ test('a hidden key that could not be copied is reported even if the target canno
   const { source, target, start } = await startPair()
   await source.client.set('/_h/x', '1')
   await target.client.set('/_h/x/mine', '2')
-  const { verdict } = await start({ targetListsHidden: false, cutOver: new CutOver('now') })
-  expect(verdict).toMatchObject({ equal: false, differences: [{ path: '/_h/x', kind: 'differs' }], extras: 1 })
+  const { verification } = await start({ targetListsHidden: false, cutOver: new CutOver('now') })
+  expect(verification).toMatchObject({ equal: false, differences: [{ path: '/_h/x', kind: 'differs' }], extras: 1 })
 }, 30_000)
 
 test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
@@ -207,8 +207,8 @@ test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
     }
     return list(path, options)
   })
-  const { verdict } = await start({ cutOver: new CutOver('now') })
-  expect(verdict).toMatchObject({ equal: true, differenceCount: 0, differences: [] })
+  const { verification } = await start({ cutOver: new CutOver('now') })
+  expect(verification).toMatchObject({ equal: true, differenceCount: 0, differences: [] })
   expect(verdicts()).toBe(1)
 })
 
@@ -219,7 +219,7 @@ test('a source without a quorum is copied only with --local', async () => {
   const options = { cutOver: new CutOver('now'), retryTimeoutMs: 0 }
   await expect(start(options)).rejects.toThrow(/no majority confirms.*--local/)
   expect(await target.show()).toEqual([])
-  expect((await start({ ...options, isLocal: true })).verdict.equal).toBe(true)
+  expect((await start({ ...options, skipsSourceQuorum: true })).verification.equal).toBe(true)
   expect(await target.show()).toEqual(['/a=old'])
 })
 

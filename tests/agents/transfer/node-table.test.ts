@@ -17,7 +17,7 @@ test('the table behaves like a Map, even after it has grown', () => {
     const value = `v${n}`
     const slot = table.put(hashPath(path), hashNode(file(path, value)))
     const mark = n % 3 === 0 ? NodeFlag.source : NodeFlag.target
-    table.mark(slot, mark)
+    table.setFlag(slot, mark)
     table.setExpiry(slot, n)
     model.set(path, { value, marks: (model.get(path)?.marks ?? 0) | mark })
   }
@@ -26,12 +26,12 @@ test('the table behaves like a Map, even after it has grown', () => {
     const slot = table.find(hashPath(path))
     expect(table.hasContent(slot, hashNode(file(path, value)))).toBe(true)
     expect(table.hasContent(slot, hashNode(file(path, `${value}x`)))).toBe(false)
-    expect(table.has(slot, NodeFlag.source)).toBe((marks & NodeFlag.source) > 0)
+    expect(table.hasFlag(slot, NodeFlag.source)).toBe((marks & NodeFlag.source) > 0)
   }
   expect(table.find(hashPath('/none'))).toBe(-1)
   const both = [...model.values()].filter(({ marks }) => marks === (NodeFlag.source | NodeFlag.target)).length
   expect(table.count(NodeFlag.source | NodeFlag.target, NodeFlag.imported)).toBe(both)
-  table.unmarkAll(NodeFlag.source)
+  table.clearFlagOnAll(NodeFlag.source)
   expect(table.count(NodeFlag.source, 0)).toBe(0)
   expect(table.count(NodeFlag.target, 0)).toBeGreaterThan(0)
 })

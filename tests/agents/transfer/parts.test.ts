@@ -44,7 +44,7 @@ test('only hidden paths below the prefix are tracked, even if the prefix itself 
 test('hidden paths beyond 10,000 are counted but not stored', () => {
   const places = new HiddenPaths([], '/')
   for (let n = 0; n < 10_005; n++) places.observe(`/_${n}`)
-  expect([places.all.length, places.missed]).toEqual([10_000, 5])
+  expect([places.all.length, places.droppedCount]).toEqual([10_000, 5])
 })
 
 test('the worker pool limits concurrency, and rejects further tasks after a failure', async () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { LiveImport } from '../../../src/agents/transfer/import.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
-import { moveIndex } from '../../../src/agents/transfer/store-index.ts'
+import { raiseTargetIndex } from '../../../src/agents/transfer/store-index.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -44,8 +44,8 @@ function withoutAdvance(rig: TransferRig, status = 404): TransferRig {
 test('in-order keys created after the cut-over sort after the copied ones, however large the index gap', async () => {
   const source = await startFar()
   const target = await startTransferRig()
-  const { verdict, index } = await importing(source, target).running
-  expect(verdict).toMatchObject({ equal: true, inOrderIndex: 1_000_001 })
+  const { verification, index } = await importing(source, target).running
+  expect(verification).toMatchObject({ equal: true, inOrderIndex: 1_000_001 })
   expect(index).toEqual({ inOrder: 1_000_001, source: 1_000_001, target: expect.any(Number), isBegunAnew: true })
   expect(index.target).toBeGreaterThanOrEqual(1_000_001)
   await target.client.create('/q', 'next')
@@ -109,7 +109,15 @@ test.each([401, 403, 404, 405])(
     const { target } = withoutAdvance(await startTransferRig(), status)
     const counts = newCounts()
     const { signal } = new AbortController()
-    const moved = await moveIndex({ target, inOrder: 1_000, source: 7, concurrency: 4, counts, signal, writesMax: 100 })
+    const moved = await raiseTargetIndex({
+      target,
+      inOrder: 1_000,
+      source: 7,
+      concurrency: 4,
+      counts,
+      signal,
+      writesMax: 100,
+    })
     expect(moved).toEqual({ inOrder: 1_000, source: 7, target: 1, isBegunAnew: false })
     expect(counts.advanced).toBe(0)
   },
@@ -118,8 +126,8 @@ test.each([401, 403, 404, 405])(
 test('copying a subtree within one cluster keeps its event history', async () => {
   const source = await startFar(40)
   const paths = new PathMap('/q', '/copy')
-  const { verdict, index } = await new LiveImport(importOptions(source, source, { paths })).run()
-  expect(verdict.equal).toBe(true)
+  const { verification, index } = await new LiveImport(importOptions(source, source, { paths })).run()
+  expect(verification.equal).toBe(true)
   expect(index).toMatchObject({ inOrder: 41, isBegunAnew: false })
   expect((await source.client.poll('/q', { recursive: true, waitIndex: 41, pollMs: 1_000 })).event?.node.value).toBe(
     'last',
@@ -131,8 +139,8 @@ test('a repeated import keeps the history of a target whose index was already ad
   const target = await startTransferRig()
   await importing(source, target).running
   const { index: seen } = await target.client.set('/k', 'of a client that has come along')
-  const { verdict, index } = await importing(source, target).running
-  expect(verdict).toMatchObject({ equal: true, extras: 1 })
+  const { verification, index } = await importing(source, target).running
+  expect(verification).toMatchObject({ equal: true, extras: 1 })
   expect(index).toMatchObject({ isBegunAnew: true })
   const asked = await target.client.poll('/', { recursive: true, waitIndex: seen, pollMs: 1_000 })
   expect(asked.event?.node.key).toBe('/k')

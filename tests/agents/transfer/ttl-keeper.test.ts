@@ -72,7 +72,7 @@ function run(keeper: TtlKeeper, holds: Holds = {}): Running {
 test('checks a key at half its TTL, refreshes it while it lives on the source, and otherwise drops it', async () => {
   const keeper = new TtlKeeper(3)
   for (const path of ['/alive', '/gone', '/permanent', '/too-many']) keeper.track(path, 1)
-  expect([keeper.size, keeper.missed]).toEqual([3, 1])
+  expect([keeper.size, keeper.untrackedCount]).toEqual([3, 1])
   const find = (path: string): TreeNode | undefined =>
     path === '/gone' ? undefined : { ...alive(path), ttlSeconds: path === '/alive' ? 9 : undefined }
   const { refreshed, over, running } = run(keeper, { find })

@@ -6,7 +6,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { BootClock, bootClockNowMs } from '../../../src/client/coordination/boot-clock.ts'
 import { CoordinationError } from '../../../src/client/coordination/errors.ts'
-import { marginMs } from '../../../src/client/coordination/kept-key.ts'
+import { marginMs } from '../../../src/client/coordination/keep-alive-key.ts'
 import { openSession, type Session, type SessionClient } from '../../../src/client/coordination/session.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { Found } from '../../../src/client/keys/key-options.ts'

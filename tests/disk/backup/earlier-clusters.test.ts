@@ -2,7 +2,7 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { keepEarlierClusters, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
+import { preserveEarlierClusterSnapshots, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import type { SnapshotHeader } from '../../../src/disk/backup/format.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -16,7 +16,7 @@ async function afterSaving(keep: number, ...heads: readonly Saved[]) {
   for (const [at, head] of heads.entries()) {
     const bytes = head === 'damaged' ? '' : (await savedSnapshot(() => {}, head)).bytes
     await writeFile(join(folder, snapshotName(at * 1000)), bytes)
-    said.push(...(await keepEarlierClusters(folder)).map(({ why }) => why))
+    said.push(...(await preserveEarlierClusterSnapshots(folder)).map(({ why }) => why))
     await prune(folder, keep, at * 1000)
   }
   const left = (await readdir(folder)).sort().map((name) => name.replace(/^.*-0(\d)Z|\.snap$/g, '$1'))

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { readSnapshotHeader } from '../../../src/disk/backup/contents.ts'
-import { newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
+import { newestSnapshotMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import { lastSnapshotMs } from '../../../src/disk/backup/last-snapshot.ts'
-import { saveTo } from '../../../src/disk/backup/save.ts'
+import { saveSnapshotFile } from '../../../src/disk/backup/save.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { command } from '../../support/store-rig.ts'
@@ -16,14 +16,14 @@ const HOUR_MS = 3_600_000
 
 test('prunes the oldest snapshots and stale .part files, and keeps unrelated files', async () => {
   const folder = await scratchDir()
-  expect(await newestMs(folder)).toBe(0)
+  expect(await newestSnapshotMs(folder)).toBe(0)
   const names = [3, 2, 1, 0].map((hours) => snapshotName(NOW_MS - hours * HOUR_MS))
   const others = ['muster.snap', 'notes.txt', `${snapshotName(NOW_MS)}.part`]
   const left = `${snapshotName(NOW_MS - 5 * HOUR_MS)}.part`
   for (const name of [...names, ...others, left]) await writeFile(join(folder, name), '')
   await utimes(join(folder, others[2] ?? ''), NOW_MS / 1000, NOW_MS / 1000)
   await utimes(join(folder, left), 0, 0)
-  expect(await newestMs(folder)).toBe(NOW_MS)
+  expect(await newestSnapshotMs(folder)).toBe(NOW_MS)
   expect([...(await prune(folder, 2, NOW_MS))].sort()).toEqual(names.slice(0, 2))
   expect((await readdir(folder)).sort()).toEqual([...names.slice(2), ...others].sort())
 })
@@ -36,13 +36,13 @@ test('a snapshot file gets its final name only when it is complete', async () =>
   }
   const saving = { file: join(folder, 'x.snap'), signal: new AbortController().signal, onBytes: () => {} }
   await writeFile(saving.file, 'the one before')
-  await expect(saveTo({ ...saving, bytes: cut() })).rejects.toMatchObject({ code: 'MUSTER_BACKUP_DAMAGED' })
+  await expect(saveSnapshotFile({ ...saving, bytes: cut() })).rejects.toMatchObject({ code: 'MUSTER_BACKUP_DAMAGED' })
   expect(await readdir(folder)).toEqual(['x.snap'])
   async function* whole(): AsyncGenerator<Buffer> {
     yield bytes
   }
-  expect((await saveTo({ ...saving, bytes: whole() })).store.tree.find('/a')?.value).toBe('one')
-  await expect(saveTo({ ...saving, signal: AbortSignal.abort(), bytes: whole() })).rejects.toThrow()
+  expect((await saveSnapshotFile({ ...saving, bytes: whole() })).store.tree.find('/a')?.value).toBe('one')
+  await expect(saveSnapshotFile({ ...saving, signal: AbortSignal.abort(), bytes: whole() })).rejects.toThrow()
   expect((await readdir(folder)).sort()).toEqual(['x.former.snap', 'x.snap'])
   expect(await readFile(join(folder, 'x.former.snap'), 'utf8')).toBe('the one before')
 })
@@ -59,7 +59,11 @@ test('renames an existing snapshot instead of overwriting it if the new one is f
     { index: 8, founding: 'b', clusterId: 'c2' },
   ]) {
     const { bytes } = await savedSnapshot(() => {}, head)
-    await saveTo({ ...saving, bytes: Readable.from([bytes]), onFormer: ({ why }) => reasons.push(why) })
+    await saveSnapshotFile({
+      ...saving,
+      bytes: Readable.from([bytes]),
+      onFormerCopyKept: ({ why }) => reasons.push(why),
+    })
   }
   expect(reasons.join()).toMatch(/^the cluster was founded again.*,the index went back.*,the cluster id changed/)
   const kept = await Promise.all(

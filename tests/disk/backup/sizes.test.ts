@@ -10,7 +10,7 @@ import { expect, test } from 'vitest'
 import { readContents, rebuildContents } from '../../../src/disk/backup/contents.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { Section } from '../../../src/store/saving/rows.ts'
-import { receiveState } from '../../../src/store/saving/snapshot.ts'
+import { receiveSnapshot } from '../../../src/store/saving/snapshot.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { sized } from '../../support/search.ts'
@@ -38,10 +38,10 @@ test.each([
   ['a path', claim(Section.nodes, 5 * MIB, 9), 'impossible size'],
   ['events', claim(Section.events, 8, 105 * MIB), 'impossible size'],
   ['the key of events', claim(Section.events, MIB, 9), 'impossible size'],
-  ['marks', claim(Section.marks, 0, MIB), 'impossible size'],
+  ['marks', claim(Section.stateMeta, 0, MIB), 'impossible size'],
   ['a row of no kind', claim(0x7a, 1, MIB), 'unknown kind'],
 ])('rejects an oversized length for %s before reading the data', async (_, bytes, why) => {
-  await expect(receiveState(once(bytes), NOWHERE)).rejects.toThrow(why)
+  await expect(receiveSnapshot(once(bytes), NOWHERE)).rejects.toThrow(why)
 })
 
 test('rejects a row that declares more events than any member writes', async () => {
@@ -49,7 +49,7 @@ test('rejects a row that declares more events than any member writes', async () 
   value[0] = 1
   value.writeUInt32BE(200_000, 1)
   const stream = once(claim(Section.events, 8, value.length), Buffer.alloc(8), value)
-  await expect(receiveState(stream, NOWHERE)).rejects.toThrow('impossible number of events')
+  await expect(receiveSnapshot(stream, NOWHERE)).rejects.toThrow('impossible number of events')
 })
 
 test('accepts a very large value, including in an event that also holds the previous value', async () => {

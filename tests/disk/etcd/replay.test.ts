@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { EtcdData } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf, membersOf } from '../../../src/disk/etcd/rows.ts'
-import { readToTakeOver } from '../../../src/disk/etcd/take-over.ts'
+import { readForTakeover } from '../../../src/disk/etcd/take-over.ts'
 import { startServer } from '../../../src/entry/server.ts'
 import { freePort } from '../../support/free-port.ts'
 import {
@@ -28,7 +28,7 @@ import {
 const FOUNDING = [add(SELF), version('3.4.0')]
 
 async function read(entries: readonly Entry[]): Promise<EtcdData> {
-  return readToTakeOver(await dataDirOf(entries), false)
+  return readForTakeover(await dataDirOf(entries), false)
 }
 
 function keys(data: EtcdData): readonly string[] {
@@ -165,13 +165,13 @@ describe('log entries that a later leader replaced', () => {
   test("are ignored when the new leader's entries end at the snapshot", async () => {
     const dataDir = await dataDirOf([...entries, { ...request('PUT', '/1/other'), index: 3, term: 2 }])
     await writeSnapshot(dataDir, 2, 3)
-    expect(keys(await readToTakeOver(dataDir, false))).toEqual([])
+    expect(keys(await readForTakeover(dataDir, false))).toEqual([])
   })
 
   test('are ignored when the new leader sent a snapshot', async () => {
     const dataDir = await dataDirOf(entries)
     await writeSnapshot(dataDir, 2, 3)
-    const data = await readToTakeOver(dataDir, false)
+    const data = await readForTakeover(dataDir, false)
     expect({ keys: keys(data), index: data.index, term: data.term }).toEqual({ keys: [], index: 3, term: 2 })
   })
 })

@@ -50,7 +50,7 @@ async function found(directory: string): Promise<string> {
   try {
     const { raft, store } = (await disk.load()) ?? expect.fail('there is no state')
     const events = await eventsOn(disk, store.history.clearedTo)
-    return JSON.stringify([raft, disk.metadata, store.digest(), store.marks, events, disk.needsRepair])
+    return JSON.stringify([raft, disk.metadata, store.digest(), store.stateMeta, events, disk.needsRepair])
   } finally {
     await disk.close()
   }
@@ -172,7 +172,7 @@ describe('migration from format 2', () => {
   ): Promise<void> {
     const path = join(directory, 'db', 'RING')
     const ring = await readFile(path)
-    act(ring, readSectors(ring, 0).countMax, ring.length - 2 * BLOCK_BYTES)
+    act(ring, readSectors(ring, 0).sequenceMax, ring.length - 2 * BLOCK_BYTES)
     await writeFile(path, ring)
   }
 

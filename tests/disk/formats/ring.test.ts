@@ -27,10 +27,10 @@ test('reads batches back as written, ordered by sequence number', () => {
       const bytes = write(file, later, 8, 0)
       write(file, earlier, 7, bytes)
       const batches = [
-        { count: 7, rows: earlier },
-        { count: 8, rows: later },
+        { sequence: 7, rows: earlier },
+        { sequence: 8, rows: later },
       ]
-      expect(readSectors(file, 0)).toEqual({ batches, countMax: 8, damagedAt: [] })
+      expect(readSectors(file, 0)).toEqual({ batches, sequenceMax: 8, damagedAt: [] })
       expect(readSectors(file, 7).batches).toEqual(batches.slice(1))
     }),
     { numRuns: 30 },
@@ -42,7 +42,7 @@ test('a batch may end at any byte of a sector', () => {
     const file = Buffer.alloc(BLOCK_BYTES)
     const rows = [put(Buffer.alloc(length, 'abc'))]
     write(file, rows, 1, 0)
-    expect(readSectors(file, 0).batches).toEqual([{ count: 1, rows }])
+    expect(readSectors(file, 0).batches).toEqual([{ sequence: 1, rows }])
   }
 })
 
@@ -68,5 +68,5 @@ test('skips a batch that only partly overwrote an older one, without reporting d
   write(older, [put(Buffer.alloc(1200, 'o'))], 1, 0)
   write(newer, [put(Buffer.alloc(1200, 'n'))], 2, 0)
   older.copy(newer, SECTOR_BYTES, SECTOR_BYTES, 2 * SECTOR_BYTES)
-  expect(readSectors(newer, 0)).toEqual({ batches: [], countMax: 2, damagedAt: [] })
+  expect(readSectors(newer, 0)).toEqual({ batches: [], sequenceMax: 2, damagedAt: [] })
 })

@@ -84,7 +84,7 @@ test.each([
 test('discards all earlier entries when the log is reset for an installed snapshot', async () => {
   const files = new MemoryFiles()
   const log = await append(files, entriesTo(7))
-  await log.write({ metadata: { logStart: startAt(4, 2) }, startsAnew: true }, true)
+  await log.write({ metadata: { logStart: startAt(4, 2) }, discardsEarlierEntries: true }, true)
   expect([log.firstSegment, (await recover(files)).entries]).toEqual([4, []])
 })
 

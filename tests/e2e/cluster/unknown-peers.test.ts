@@ -8,7 +8,7 @@ import { handshakeRequestHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../../
 import { BINDINGS_HEADER } from '../../../src/peer/schemas.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../../src/replica/start/bootstrap.ts'
 import { type Cluster, clusterOfFile, startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -52,7 +52,7 @@ async function fillFromAnotherCluster({ spec }: MemberProcess): Promise<void> {
   const initial = members.map(([name = '', url = '']) => ({ name, peerUrls: [url] }))
   const disk = await Database.open(spec.dataDir)
   await disk.load()
-  await saveState(disk, bootstrap(initial, spec.name, 'another', {}))
+  await saveState(disk, bootstrapState(initial, spec.name, 'another', {}))
   await disk.close()
 }
 
@@ -160,8 +160,8 @@ describe('unknown peers', () => {
       memberId: idOf(other.name),
       heartbeatMs: 100,
       electionMs: 1_000,
-      levels: { inUse: 3, agreed: 4, supported: 4 },
-      roster: JSON.parse(String(listing.headers.get(BINDINGS_HEADER))),
+      featureLevels: { inUse: 3, agreed: 4, supported: 4 },
+      bindings: JSON.parse(String(listing.headers.get(BINDINGS_HEADER))),
     }
     const greeting = [
       `GET ${STREAM_PATH} HTTP/1.1`,

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect } from 'vitest'
-import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
+import { formatConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { Site, until } from './site.ts'
 
@@ -69,7 +69,7 @@ export class InitSite extends Site {
   async publish() {
     const endpoints = this.members.map(({ host, port }) => `https://${host}:${port}`)
     for (const file of ['root', ...(this.hasAccess ? USERS : [])].map((user) => this.fileOf(user)))
-      await replaceFile(file, connectionText({ ...readConnection(file), endpoints }))
+      await replaceFile(file, formatConnectionFile({ ...readConnectionFile(file), endpoints }))
   }
 
   /** As docs/users.md says: the new one first. No agent is given time in between. */

@@ -6,7 +6,7 @@ import { X509Certificate } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
-import { issue } from '../../../src/server/tls/issue.ts'
+import { issueCertificate } from '../../../src/server/tls/issue.ts'
 import { isEtcdInstalled } from '../../support/etcd.ts'
 import { startEtcdCluster } from '../../support/etcd-cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -78,12 +78,12 @@ test('the CAs can be replaced with external intermediate CAs while clients write
   await run(
     'cd muster-cluster; openssl verify -x509_strict -CAfile admin/root.pem -untrusted a/server.pem a/server.pem',
   )
-  const { cert, key } = await issue(
+  const { cert, key } = await issueCertificate(
     {
       curve: 'P-256',
       subject: ['commonName', 'a'],
-      fromMs: Date.now() - DAY_MS,
-      toMs: Date.now() + DAY_MS,
+      notBeforeMs: Date.now() - DAY_MS,
+      notAfterMs: Date.now() + DAY_MS,
       leaf: { purposes: ['client'], hosts: ['127.0.0.1'] },
     },
     { cert: read('muster-cluster/admin/root.pem'), key: read('muster-cluster/admin/root-key.pem') },
@@ -113,11 +113,11 @@ test("init --renew fails without changing the member's folder if the CA cannot s
 
 test('a member warns before its CA expires, and does not load a certificate signed by an unknown CA', async () => {
   const { run, read, path, refusal, startMembers, healthy, seats } = await initCluster(['a'])
-  const ca = await issue({
+  const ca = await issueCertificate({
     curve: 'P-256',
     subject: ['commonName', 'old'],
-    fromMs: Date.now() - 3500 * DAY_MS,
-    toMs: Date.now() + 150 * DAY_MS,
+    notBeforeMs: Date.now() - 3500 * DAY_MS,
+    notAfterMs: Date.now() + 150 * DAY_MS,
   })
   writeFileSync(path('muster-cluster/admin/ca.pem'), ca.cert)
   writeFileSync(path('muster-cluster/admin/ca-key.pem'), ca.key)

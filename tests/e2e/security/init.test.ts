@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { issue } from '../../../src/server/tls/issue.ts'
+import { issueCertificate } from '../../../src/server/tls/issue.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initCluster, seatOf } from '../../support/init-cluster.ts'
@@ -48,9 +48,9 @@ test('init makes secrets owner-only, never overwrites them, and limits the peer 
   )
 
   await startMembers()
-  const life = { fromMs: Date.now() - DAY_MS, toMs: Date.now() + DAY_MS }
+  const life = { notBeforeMs: Date.now() - DAY_MS, notAfterMs: Date.now() + DAY_MS }
   const leaf = { purposes: ['client', 'server'], hosts: ['127.0.0.1'] }
-  const ofClient = await issue({ curve: 'P-256', subject: ['commonName', 'a'], ...life, leaf }, ca)
+  const ofClient = await issueCertificate({ curve: 'P-256', subject: ['commonName', 'a'], ...life, leaf }, ca)
   const pairIn = (file) => ({ cert: read(`muster-cluster/a/${file}`), key: read(`muster-cluster/a/${file}`) })
   const answers = []
   for (const shown of [{}, ofClient, pairIn('server.pem'), pairIn('peer.pem')])
@@ -77,8 +77,8 @@ test.for([
 test('status warns before a certificate expires, and init --renew clears the warning without a restart', async () => {
   const { seats, startMembers, attempt, read, path, run } = await initCluster(['a'])
   const ca = { cert: read('muster-cluster/admin/ca.pem'), key: read('muster-cluster/admin/ca-key.pem') }
-  const life = { fromMs: Date.now() - 350 * DAY_MS, toMs: Date.now() + 15 * DAY_MS }
-  const old = await issue(
+  const life = { notBeforeMs: Date.now() - 350 * DAY_MS, notAfterMs: Date.now() + 15 * DAY_MS }
+  const old = await issueCertificate(
     { curve: 'P-256', subject: ['commonName', 'a'], ...life, leaf: { purposes: ['server'], hosts: ['127.0.0.1'] } },
     ca,
   )

@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vi
 import { fullProgram } from '../../../bin/muster/main.ts'
 import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { connectionText } from '../../../src/client/transport/connection-file.ts'
+import { formatConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { Child, NODE } from '../../support/child.ts'
 import { MUSTER, MUSTERD } from '../../support/commands.ts'
@@ -181,7 +181,7 @@ async function publishedPort() {
   onTestFinished(() => port.close())
   const url = `https://127.0.0.1:${port.port}`
   const file = join(await scratchDir(), 'connection.json')
-  await writeFile(file, connectionText({ endpoints: [url], ca: authority.cert, token }))
+  await writeFile(file, formatConnectionFile({ endpoints: [url], ca: authority.cert, token }))
   /** As during a restart. Returns when its client has come back twice, so it has tried every other URL that it knows. */
   const outage = (hasGivenUp = () => false) => {
     const before = port.accepted

@@ -54,7 +54,7 @@ function makeRequest({ cn, authorized = true, header }: Shown) {
 const log = { debug() {}, info() {}, warn() {}, error() {} }
 
 function makeGuard(clientCertAuth = true) {
-  return new Guard({ member: makeMember(), audit: { failedLogin() {} }, clientCertAuth, limits: HTTP_LIMITS })
+  return new Guard({ member: makeMember(), audit: { recordFailedLogin() {} }, clientCertAuth, limits: HTTP_LIMITS })
 }
 
 function judge(guard: Guard, request: IncomingMessage, key: string): string | undefined {
@@ -119,7 +119,7 @@ test('grants admin access to root identified by certificate, but not to other us
   for (const cn of ['root', 'al', 'stranger', undefined]) {
     guard.identify(
       makeRequest({ cn }).request,
-      (caller) => caller.rejection('root') ?? admitted.push(caller.user?.user),
+      (caller) => caller.rejectionFor('root') ?? admitted.push(caller.user?.user),
     )
   }
   expect(admitted).toEqual(['root'])

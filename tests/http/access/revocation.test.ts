@@ -12,7 +12,7 @@ import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
-import { UNCONDITIONAL } from '../../../src/store/commands/fence.ts'
+import { UNCONDITIONAL_FENCE } from '../../../src/store/commands/fence.ts'
 import { rights } from '../../support/auth-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { requestText, startHttp } from '../../support/http-member.ts'
@@ -50,7 +50,8 @@ const REVOCATIONS = {
 async function start({ login, before = [] }) {
   const member = new FakeMember()
   const change = (...puts) => member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
-  const set = (key, value) => member.apply({ ...command.set(key, value, { ttl: ttl(1000) }), fence: UNCONDITIONAL })
+  const set = (key, value) =>
+    member.apply({ ...command.set(key, value, { ttl: ttl(1000) }), fence: UNCONDITIONAL_FENCE })
   member.apply({ kind: 'raiseLevel', to: FeatureLevel.fences })
   change(flag(true), role('app', ['/*']), ann(['app']), putToken(TOKEN_RECORD), ...before)
   set('/db', 'first')
@@ -60,7 +61,7 @@ async function start({ login, before = [] }) {
   const setLogLevel = vi.fn()
   const consul = { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }
   const http = await startHttp(
-    { consul, cluster: { handOver }, setLogLevel, requireLogin: true, legacyEndpoints: true },
+    { consul, cluster: { transferLeadership: handOver }, setLogLevel, requireLogin: true, legacyEndpoints: true },
     member,
   )
   onTestFinished(() => http.close().then(() => catalog.drop()))
@@ -68,7 +69,7 @@ async function start({ login, before = [] }) {
   /** The member applies `missed` only when it next waits for the cluster. @returns what applies it earlier. */
   const fallBehind = (missed) => {
     const catchUp = vi.fn().mockImplementationOnce(missed)
-    for (const name of ['write', 'quorumRead', 'healthy', 'openSavedState', 'readHistory']) {
+    for (const name of ['write', 'quorumRead', 'checkLeader', 'openSavedState', 'readHistory']) {
       const original = member[name].bind(member)
       member[name] = (...args) => {
         catchUp()

@@ -1,7 +1,7 @@
 /** Tests tokens, declared access and the audit log through the API of a member with a fake clock. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { decideSecuring } from '../../../src/auth/enable.ts'
+import { putsToSecureCluster } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashToken, newToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import { TOKENS_MAX } from '../../../src/auth/tokens.ts'
@@ -22,7 +22,7 @@ async function start() {
   member.apply({
     kind: 'access',
     prevAuthIndex: 0,
-    puts: decideSecuring(new AuthRecords(() => member.store.auth), { hash: hashToken(root), sinceMs: 0 }, 0),
+    puts: putsToSecureCluster(new AuthRecords(() => member.store.auth), { hash: hashToken(root), sinceMs: 0 }, 0),
   })
   const send = (authorization, method, path, body = undefined) =>
     fetch(url + path, { method, headers: { authorization }, body: body && JSON.stringify(body) })
@@ -105,7 +105,7 @@ test('a lagging member catches up before it rejects a token that it does not kno
   const { member, status } = await start()
   const token = newToken()
   const record = { id: tokenIdOf(hashToken(token)), hash: hashToken(token), user: 'app', createdMs: 0 }
-  vi.spyOn(member, 'healthy').mockImplementationOnce((done) => {
+  vi.spyOn(member, 'checkLeader').mockImplementationOnce((done) => {
     const puts = [{ key: `tokens/${record.id}`, value: JSON.stringify(record) }]
     member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
     done(true)
@@ -219,9 +219,10 @@ test('the audit log counts excess failed logins instead of logging them, and sti
   const [lines, closing] = [[], new AbortController()]
   onTestFinished(() => closing.abort())
   const audit = new Audit({ info: (fields) => lines.push(fields) }, closing.signal)
-  for (let at = 0; at < 1000; at += 1) audit.failedLogin({ address: `10.0.0.${at % 100}`, reason: 'user unknown' })
+  for (let at = 0; at < 1000; at += 1)
+    audit.recordFailedLogin({ address: `10.0.0.${at % 100}`, reason: 'user unknown' })
   for (let at = 0; at < AUDIT_LIMITS.actionsMax + 3; at += 1)
-    audit.action({ author: 'root' }, 'user.added', { name: 'n'.repeat(9999) })
+    audit.recordAction({ author: 'root' }, 'user.added', { name: 'n'.repeat(9999) })
   closing.abort()
   expect(lines).toHaveLength(AUDIT_LIMITS.failuresMax + AUDIT_LIMITS.actionsMax + 1)
   expect(lines.at(-2).name).toHaveLength(AUDIT_LIMITS.charsMax + 1)

@@ -3,11 +3,11 @@
  * try another member.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { followedStore } from '../../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
-import { SILENT } from '../../../src/agents/log.ts'
-import { decideSecuring } from '../../../src/auth/enable.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
+import { putsToSecureCluster } from '../../../src/auth/enable.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { AuthCatchUp } from '../../../src/http/access/catch-up.ts'
@@ -43,12 +43,16 @@ async function start() {
   const [leader, follower] = [await startMember(), await startMember()]
   const log = vi.spyOn(leader.member, 'apply').mock.calls
   const replicate = () => log.splice(0).map(([entry]) => follower.member.apply(entry))
-  follower.member.healthy = (done) => {
+  follower.member.checkLeader = (done) => {
     if (follower.member.knowsLeader) replicate()
     done(follower.member.knowsLeader)
   }
   const root = newToken()
-  const puts = decideSecuring(new AuthRecords(() => leader.member.store.auth), { hash: hashToken(root), sinceMs: 0 }, 0)
+  const puts = putsToSecureCluster(
+    new AuthRecords(() => leader.member.store.auth),
+    { hash: hashToken(root), sinceMs: 0 },
+    0,
+  )
   leader.member.apply({ kind: 'access', prevAuthIndex: 0, puts })
   leader.member.apply(command.set('/services/web/a', '10.0.0.5:80'))
   const put = async (kind, body) =>
@@ -112,8 +116,8 @@ test('the DNS server starts without a leader, even if its user may not read /sky
   const { follower } = await start()
   const server = await DnsServer.open(
     resolveDnsSettings({ listen: '127.0.0.1:0' }),
-    followedStore(clientOf([follower.url], { auth: 'bo:old' }), '/services', SILENT),
-    SILENT,
+    createFollowedStore(clientOf([follower.url], { auth: 'bo:old' }), '/services', SILENT_LOG),
+    SILENT_LOG,
   )
   onTestFinished(() => server.close())
   await expect.poll(() => resolverAt(server.addresses[0].port).resolve4('web.service.muster')).toEqual(['10.0.0.5'])
@@ -122,7 +126,7 @@ test('the DNS server starts without a leader, even if its user may not read /sky
 test('pending denials share one quorum read that starts after them, and a stale member starts no read', async () => {
   const reads = []
   const freshness = { isStale: false }
-  const catchUp = new AuthCatchUp({ freshness, healthy: (done) => reads.push(done) })
+  const catchUp = new AuthCatchUp({ freshness, checkLeader: (done) => reads.push(done) })
   const first = catchUp.confirm()
   await expect.poll(() => reads.length).toBe(1)
   const others = Promise.all(Array.from({ length: 1000 }, () => catchUp.confirm()))

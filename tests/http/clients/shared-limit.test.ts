@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { renderClients } from '../../../bin/muster/cluster/status-clients.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { SharedLimit } from '../../../src/http/clients/shared-limit.ts'
 import { ConnectionLimit } from '../../../src/http/connections/connection-limit.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -23,7 +23,7 @@ test('the limit cannot be exceeded when clients use equal shares', () => {
 })
 
 test('closes the oldest connection of a client that holds all connections to admit a new client', () => {
-  const limit = new ConnectionLimit({ connectionsMax: 4, openFilesMax: Infinity }, SILENT)
+  const limit = new ConnectionLimit({ connectionsMax: 4, openFilesMax: Infinity }, SILENT_LOG)
   const sockets = [...'aaaaabb'].map((remoteAddress) => Object.assign(new PassThrough(), { remoteAddress }))
   for (const socket of sockets) limit.admit(socket)
   expect(sockets.map(({ destroyed, remoteAddress }) => (destroyed ? '-' : remoteAddress)).join('')).toBe('-aaa-b-')

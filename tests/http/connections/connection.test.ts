@@ -225,7 +225,7 @@ describe('server limits', () => {
   )
 
   test('headers over headBytesMax get 431, and the connection closes', async () => {
-    await restart({ headBytesMax: 4096 })
+    await restart({ headerBytesMax: 4096 })
     const connection = await http.connect()
     connection.send(`GET /v2/keys/k HTTP/1.1\r\nHost: a\r\nX: ${'x'.repeat(5000)}\r\n\r\n`)
     expect(parseAnswer(await connection.untilClosed()).status).toBe(431)
@@ -277,7 +277,7 @@ describe('server limits', () => {
   })
 
   test('an incomplete request times out with 408, while an idle connection stays open', async () => {
-    await restart({ headMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 })
+    await restart({ headersMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 })
     const idle = await http.connect()
     await idle.send(requestText('GET', '/version')).answer()
     for (const part of ['GET /v2/ke', 'PUT /v2/keys/k HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nvalue=']) {

@@ -77,7 +77,7 @@ describe.for(['tcp', 'tls'] as const)('the fast path over %s', (transport) => {
   })
 
   test('returns 408 when the request body never completes', async () => {
-    const { connection } = await start({ timeoutCheckIntervalMs: 20, headMsMax: 300, requestMsMax: 300 })
+    const { connection } = await start({ timeoutCheckIntervalMs: 20, headersMsMax: 300, requestMsMax: 300 })
     connection.send(requestText('PUT', '/v2/keys/a', 'value=1').slice(0, -3))
     expect(await connection.untilClosed()).toMatch(/^HTTP\/1.1 408/)
   })

@@ -31,7 +31,7 @@ test.for(['tcp', 'tls'] as const)(
   async (transport) => {
     const random = new Prng(SEED)
     // The control renders every listing anew.
-    const sides = [await startBothWays(transport), await startBothWays(transport, { limits: { keptBytesMax: 0 } })]
+    const sides = [await startBothWays(transport), await startBothWays(transport, { limits: { bodyCacheBytesMax: 0 } })]
     let connections = []
     for (let round = 0; round < ROUNDS; round++) {
       if (connections.length === 0) connections = await Promise.all(sides.map((side) => side.connect()))
@@ -140,7 +140,7 @@ test('shutdown closes idle connections and finishes in-flight requests with Conn
 })
 
 test('a connection that sends nothing times out with 408, as in node:http', async () => {
-  const impatient = await startHttp({ limits: { headMsMax: 50, requestMsMax: 50, timeoutCheckIntervalMs: 20 } })
+  const impatient = await startHttp({ limits: { headersMsMax: 50, requestMsMax: 50, timeoutCheckIntervalMs: 20 } })
   const connection = await impatient.connect()
   expect((await connection.untilClosed()).split('\r\n')[0]).toBe('HTTP/1.1 408 Request Timeout')
   await impatient.close()

@@ -7,7 +7,7 @@ test('serves requests in order: the first at once, then 64 per event loop iterat
   const pacer = new Pacer()
   const all = Array.from({ length: 100 }, (_, n) => n)
   const served: number[] = []
-  for (const n of all) pacer.add({ proceed: () => void served.push(n) })
+  for (const n of all) pacer.add({ flush: () => void served.push(n) })
   expect(served).toEqual([0])
   pacer.onAccept()
   await nextPass()
@@ -22,7 +22,7 @@ test('a request sent right after the previous response waits for the end of the 
   const pacer = new Pacer()
   let served = 0
   const eager = {
-    proceed: (): void => {
+    flush: (): void => {
       if (++served < 3) pacer.add(eager)
     },
   }

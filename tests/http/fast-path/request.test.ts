@@ -26,7 +26,7 @@ test.each([
     { method: 'DELETE', path: '/a/', query: '', body: '' },
   ],
 ])('the fast path parses %j', (text, request) => {
-  expect(read(text)).toEqual({ ...request, kind: 'keys', authorization: '', isLast: false })
+  expect(read(text)).toEqual({ ...request, kind: 'keys', authorization: '', closesConnection: false })
 })
 
 test('does not reuse the Authorization header of the previous request', () => {

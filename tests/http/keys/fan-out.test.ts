@@ -22,7 +22,7 @@ function streamAfterWrite(writeMs: number) {
   const sink = new StreamSink({ req: { httpVersionMinor: 1 }, socket } as unknown as ServerResponse)
   const fanOut = new FanOut(1024 * 1024, 1000)
   const send = (text: string): void => {
-    expect(fanOut.stream(sink, { rendered: Buffer.from(text) } as unknown as Event)).toBe(true)
+    expect(fanOut.enqueue(sink, { rendered: Buffer.from(text) } as unknown as Event)).toBe(true)
     vi.advanceTimersByTime(0)
   }
   send('a')
@@ -80,7 +80,7 @@ function crowd(count: number) {
   const fanOut = new FanOut(1024 * 1024, 1000)
   const send = (text: string): void => {
     const event = eventOf(text)
-    for (const sink of sinks) fanOut.stream(sink, event)
+    for (const sink of sinks) fanOut.enqueue(sink, event)
   }
   const pass = (): void => {
     for (const act of passes.splice(0)) act()
@@ -108,7 +108,7 @@ test('writes a single event to many streams in time slices, with no delay betwee
 
 test('writes a single event to many long polls in time slices', () => {
   const { written, sinks, fanOut, pass } = crowd(5)
-  for (const { response } of sinks) fanOut.finish(response, eventOf('a'))
+  for (const { response } of sinks) fanOut.endPoll(response, eventOf('a'))
   for (const served of [2, 4, 5]) {
     pass()
     expect(written.flat()).toHaveLength(served)
@@ -157,7 +157,7 @@ test('each stream gets its events once and in order under any interleaving of sl
           // Those that catch up get an event after the others have.
           if (!step.isAgain) event = eventOf(`e${at}`)
           for (const stream of step.to) {
-            fanOut.stream(sinks[stream] as StreamSink, event)
+            fanOut.enqueue(sinks[stream] as StreamSink, event)
             wanted[stream] += event.node.value ?? ''
           }
         }

@@ -14,7 +14,7 @@ import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
 let http: HttpMember
 
 async function start(limits: Partial<HttpLimits> = {}): Promise<void> {
-  http = await startHttp({ limits: { largeBytesMax: 100_000, ...limits } })
+  http = await startHttp({ limits: { largeWritesBytesMax: 100_000, ...limits } })
   http.member.holds = true
 }
 

@@ -121,7 +121,7 @@ describe('a long poll', () => {
 
   test('is closed without a 408 inside its response if the request body times out', async () => {
     await http.close()
-    http = await startHttp({ limits: { headMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 } })
+    http = await startHttp({ limits: { headersMsMax: 50, requestMsMax: 100, timeoutCheckIntervalMs: 20 } })
     const connection = await http.connect()
     connection.send('GET /v2/keys/k?wait=true HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nx')
     const text = await connection.untilClosed()

@@ -22,7 +22,7 @@ beforeEach(async () => {
         if (sinceMs === 13) throw new Error('this fails')
         return { members: [] }
       },
-      handOver: async (from) => {
+      transferLeadership: async (from) => {
         asked.push(from)
         return answer
       },
@@ -52,9 +52,9 @@ test('POST /muster/v1/leader transfers leadership and returns the new leader', a
 
 test.each([
   ['noLeader', 503],
-  ['moved', 409],
-  ['nobody', 409],
-  ['silent', 503],
+  ['leaderChanged', 409],
+  ['noTransferee', 409],
+  ['noResponse', 503],
 ] as const)(
   'a leadership transfer that fails with reason "%s" returns an error status and a message',
   async (reason, status) => {

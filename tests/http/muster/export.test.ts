@@ -61,7 +61,7 @@ test('requires root when auth is enabled', async () => {
 
 test('records the time of a full export, but not of a partial one', async () => {
   await exported('/d')
-  expect(http.member.exportedWallMs).toBe(0)
+  expect(http.member.lastExportWallMs).toBe(0)
   await exported('/')
-  expect(http.member.exportedWallMs).toBe(http.member.wallNowMs())
+  expect(http.member.lastExportWallMs).toBe(http.member.wallNowMs())
 })

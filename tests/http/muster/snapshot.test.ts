@@ -36,7 +36,7 @@ test('requires root when auth is enabled, even if it was enabled while the reque
   await http.ask('PUT', '/v2/auth/users/root', '{"user":"root","password":"pw"}')
   http.member.holds = true
   const asked = http.ask('GET', PATH)
-  await eventually('the request to wait', async () => http.member.waiting === 1)
+  await eventually('the request to wait', async () => http.member.inFlightCount === 1)
   const [held] = http.member.held.splice(0)
   http.member.holds = false
   await http.ask('PUT', '/v2/auth/enable', '')
@@ -49,15 +49,15 @@ test('requires root when auth is enabled, even if it was enabled while the reque
 })
 
 test('returns 503 beyond exportsMax, and a finished or failed snapshot frees its slot', async () => {
-  const { openSavedState } = http.member
-  http.member.openSavedState = () => Promise.reject(new Error('the disk is gone'))
+  const { openBackup } = http.member
+  http.member.openBackup = () => Promise.reject(new Error('the disk is gone'))
   expect(await http.ask('GET', PATH)).toMatchObject({ status: 500 })
   let go = (): void => {}
-  http.member.openSavedState = async () => {
+  http.member.openBackup = async () => {
     await new Promise<void>((done) => {
       go = done
     })
-    return openSavedState.call(http.member)
+    return openBackup.call(http.member)
   }
   const first = http.ask('GET', PATH)
   const second = await eventually('the second to be refused', async () => {
@@ -67,6 +67,6 @@ test('returns 503 beyond exportsMax, and a finished or failed snapshot frees its
   expect(second.body).toContain('exportsMax')
   go()
   expect((await first).status).toBe(200)
-  http.member.openSavedState = openSavedState
+  http.member.openBackup = openBackup
   expect((await http.ask('GET', PATH)).status).toBe(200)
 })

@@ -1,7 +1,7 @@
 /** Tests the admission decision of a member whose data directory is not yet bound to a member id, for each possible reply from its peers. */
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import { decide } from '../../../src/replica/admission/decide.ts'
+import { decideAdmission } from '../../../src/replica/admission/decide.ts'
 import {
   joiningMemberOf,
   type LostMemberInfo,
@@ -9,7 +9,7 @@ import {
   type UnboundDirectory,
 } from '../../../src/replica/admission/enroll.ts'
 import type { ClusterListing, JoinProgress, PeerProbeResult } from '../../../src/replica/admission/types.ts'
-import { bootstrap, initialIdentity } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState, initialIdentity } from '../../../src/replica/start/bootstrap.ts'
 
 const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name}`] }))
 const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId
@@ -26,7 +26,7 @@ const SERVED = [entry('a'), ...OTHERS]
 
 const running = (members: ClusterListing['members'], disks = {}, more = {}, url = 'http://b'): PeerProbeResult => ({
   url,
-  listing: { clusterId, members, roster: { founding: 'f1', disks, hadOlder: false }, ...more },
+  listing: { clusterId, members, bindings: { founding: 'f1', disks, hadOlder: false }, ...more },
 })
 const rosterless = (members: ClusterListing['members']): PeerProbeResult => ({
   url: 'http://c',
@@ -37,20 +37,20 @@ const SILENT: PeerProbeResult = { url: 'http://c', silence: 'nobody listens at h
 function decided(
   answers: readonly PeerProbeResult[],
   more: Partial<StartFlags> = {},
-  directory: UnboundDirectory = { holds: 'nothing' },
-  application: JoinProgress = { disk: OURS },
+  directory: UnboundDirectory = { contents: 'nothing' },
+  progress: JoinProgress = { disk: OURS },
 ) {
   const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
   const seeker = joiningMemberOf({ ...flags, initialClusterState: 'new', ...more }, directory)
-  const first = decide(seeker, application, answers, 'f9')
+  const first = decideAdmission(seeker, application, answers, 'f9')
   // It may note what it has learned before it acts.
-  return first.application?.knownCluster ? { ...first, ...decide(seeker, first.application, answers, 'f9') } : first
+  return first.progress?.knownCluster ? { ...first, ...decideAdmission(seeker, first.progress, answers, 'f9') } : first
 }
 const asks = (kind: string, id: string = A, more = {}) => ({
-  kind: 'ask',
+  kind: 'sendRequests',
   requests: [{ joinRequest: { kind, memberId: id }, ...more }],
 })
-const refuses = (code: string) => ({ kind: 'refuse', code })
+const refuses = (code: string) => ({ kind: 'rejected', code })
 const REJOIN = { mayRejoin: true }
 
 describe('an initial member with an empty data directory', () => {
@@ -60,7 +60,7 @@ describe('an initial member with an empty data directory', () => {
 
   test('bootstraps a single-member cluster immediately', () => {
     const roster = { founding: 'f9', disks: { [A]: OURS } }
-    expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'begin', roster })
+    expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'bound', roster })
   })
 
   test('does not bootstrap with a majority of empty members while a running member responds', () => {
@@ -68,7 +68,7 @@ describe('an initial member with an empty data directory', () => {
       url: 'http://c',
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
     }
-    expect(decided([empty])).toMatchObject({ kind: 'pledge' })
+    expect(decided([empty])).toMatchObject({ kind: 'saveProgress' })
     expect(decided([empty, running(SERVED)], REJOIN)).toMatchObject(asks('replace'))
   })
 
@@ -100,7 +100,7 @@ describe('an initial member with an empty data directory', () => {
 
   test('claims an unused member id, and starts once the id is bound to its data directory', () => {
     expect(decided([running(FREE)])).toMatchObject(asks('claim'))
-    expect(decided([running(FREE, { [A]: OURS })])).toMatchObject({ kind: 'begin', memberId: A })
+    expect(decided([running(FREE, { [A]: OURS })])).toMatchObject({ kind: 'bound', memberId: A })
   })
 
   test.each([
@@ -164,7 +164,7 @@ describe('a member that joins an existing cluster', () => {
 })
 
 describe('a member whose data is lost or damaged', () => {
-  const lost: UnboundDirectory = { holds: 'lost', past: PAST }
+  const lost: UnboundDirectory = { contents: 'lost', formerMember: PAST }
 
   test('never reuses its old id and never bootstraps a new cluster', () => {
     expect(decided([running(FREE)], REJOIN, lost)).toMatchObject(asks('replace'))
@@ -174,8 +174,8 @@ describe('a member whose data is lost or damaged', () => {
 
   test('claims the member id that an operator has added for its new address', () => {
     const moved: UnboundDirectory = {
-      holds: 'lost',
-      past: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] },
+      contents: 'lost',
+      formerMember: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] },
     }
     expect(decided([running([entry('a', false, memberId('7')), ...OTHERS])], REJOIN, moved)).toMatchObject(
       asks('claim', '7'),
@@ -187,7 +187,7 @@ describe('a member whose data is lost or damaged', () => {
   })
 
   test('keeps damaged files until a majority of the same cluster incarnation has confirmed the rejoin', () => {
-    const damaged: UnboundDirectory = { holds: 'damaged', past: PAST }
+    const damaged: UnboundDirectory = { contents: 'damaged', formerMember: PAST }
     expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
     const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
     expect(decided([foreign], REJOIN, damaged)).toEqual({
@@ -198,7 +198,7 @@ describe('a member whose data is lost or damaged', () => {
 })
 
 test('a restored backup is never discarded to join a running cluster, even if rejoining is allowed', () => {
-  const backup: UnboundDirectory = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
+  const backup: UnboundDirectory = { contents: 'backup', restored: bootstrapState(CLUSTER, 'a', 't', {}) }
   expect(decided([running(SERVED)], REJOIN, backup)).toMatchObject(refuses('MUSTER_RESTORED_ALONE'))
   expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
 })

@@ -42,8 +42,8 @@ test("a member rejects a leader that lost committed entries, and raises an alarm
 })
 
 test.each([
-  ['refused', 'member "b" (b2) leads, but lacks entries that are committed here, up to index 7'],
-  ['lacking', 'member "b" (b2) holds committed entries, up to index 7, that this leader lacks'],
+  ['rejectedLeader', 'member "b" (b2) leads, but lacks entries that are committed here, up to index 7'],
+  ['missingEntries', 'member "b" (b2) holds committed entries, up to index 7, that this leader lacks'],
   ['twoLeaders', 'member "b" (b2) led term 4 beside another leader'],
 ] as const)('the alarm for a "%s" log conflict names the member, the index or term, and the remedy', (kind, words) => {
   const alarms = new Alarms(SILENT)

@@ -22,7 +22,7 @@ function makeApplier(appliedTerm = 0) {
   const members = new ReplicaMembers({
     id: ME,
     restored: { membership: { voters: [ME], learners: [] } },
-    roster: singleMemberBindings('f1', ME, 'd1'),
+    bindings: singleMemberBindings('f1', ME, 'd1'),
     raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), markDemoted: () => {} },
     store,
     transport: { setRemotes: () => {} },
@@ -37,7 +37,7 @@ function makeApplier(appliedTerm = 0) {
     members,
     changes,
     appliedTerm,
-    steps: new IndexSteps(),
+    indexSteps: new IndexSteps(),
   })
   return { applier, waiters, expirer, retention: keeper, store, members, changes }
 }
@@ -94,9 +94,9 @@ describe('the first entry of a term', () => {
     waiters.addWrite(waiter)
     waiters.markProposed(1)
     applier.apply([makeEntry(1, 1)], store)
-    expect(waiters.unproposed()).toEqual([])
+    expect(waiters.unproposedWrites()).toEqual([])
     applier.apply([makeEntry(2, 2)], store)
-    expect(waiters.unproposed()).toEqual([waiter])
+    expect(waiters.unproposedWrites()).toEqual([waiter])
   })
 
   test('does not requeue a write that was applied earlier in the same batch', () => {
@@ -105,7 +105,7 @@ describe('the first entry of a term', () => {
     waiters.addWrite(waiter)
     waiters.markProposed(1)
     applier.apply([makeEntry(1, 1, { seq: 7 }, waiter.command), makeEntry(2, 2)], store)
-    expect(waiters.unproposed()).toEqual([])
+    expect(waiters.unproposedWrites()).toEqual([])
   })
 
   test('is not detected again after a restart in the same term', () => {
@@ -114,7 +114,7 @@ describe('the first entry of a term', () => {
     waiters.addWrite(waiter)
     waiters.markProposed(1)
     applier.apply([makeEntry(1, 2)], store)
-    expect(waiters.unproposed()).toEqual([])
+    expect(waiters.unproposedWrites()).toEqual([])
   })
 })
 
@@ -134,8 +134,8 @@ test('installing a snapshot completes the reads it covers and fails proposed wri
 
 test('applying an expire command allows the next one to be proposed', () => {
   const { applier, expirer, store } = makeApplier()
-  expirer.proposed(9, 1)
-  expect(expirer.due(1, 1000, 1)).toBeUndefined()
+  expirer.markProposed(9, 1)
+  expect(expirer.dueCommand(1, 1000, 1)).toBeUndefined()
   applier.apply([makeEntry(1, 1, { seq: 9 }, { kind: 'expire', term: 1 })], store)
-  expect(expirer.due(1, 1000, 1)).toBeDefined()
+  expect(expirer.dueCommand(1, 1000, 1)).toBeDefined()
 })

@@ -23,7 +23,7 @@ function makeWriter() {
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
   const writer = new DiskWriteBuilder(
-    { raft, store, members, retention: keeper, flusher, checkpoints, steps: new IndexSteps() },
+    { raft, store, members, retention: keeper, flusher, checkpoints, indexSteps: new IndexSteps() },
     1,
   )
   store.captureCheckpoint()
@@ -31,7 +31,7 @@ function makeWriter() {
     const committed = Array.from({ length: count }, (_, at) => makeEntry(store.appliedIndex + 1 + at, 1))
     for (const entry of committed) {
       store.apply(entry, setCommand('/k'))
-      keeper.applied(entry)
+      keeper.recordApplied(entry)
     }
     return writer.build(batch({ committed }))
   }
@@ -43,7 +43,7 @@ describe('the disk write for a Raft batch', () => {
   test('contains the entries and the hard state, and is synced', () => {
     const entries = [makeEntry(2, 2), makeEntry(3, 2)]
     expect(makeWriter().build({ entries, hardState: HARD, mustSync: true })).toEqual({
-      ...{ metadata: { hardState: HARD }, entries, startsAnew: false, sync: true, checkpoint: undefined },
+      ...{ metadata: { hardState: HARD }, entries, discardsEarlierEntries: false, sync: true, checkpoint: undefined },
     })
   })
 
@@ -62,14 +62,18 @@ describe('the disk write for a Raft batch', () => {
     const { build, checkpoints, membership } = makeWriter()
     const snapshot = { index: 50, term: 4, stampMs: 999, membership }
     const write = build({ snapshot }, 7)
-    expect(write).toMatchObject({ metadata: { logStart: snapshot, generation: 7 }, startsAnew: true, sync: true })
+    expect(write).toMatchObject({
+      metadata: { logStart: snapshot, generation: 7 },
+      discardsEarlierEntries: true,
+      sync: true,
+    })
     expect(checkpoints.savedIndex).toBe(50)
   })
 
   test('is synced when a checkpoint becomes due, so that the log covers the checkpoint', () => {
     const { apply } = makeWriter()
     expect(apply(9)).toMatchObject({ sync: false, checkpoint: undefined })
-    expect(apply(1)).toMatchObject({ sync: true, checkpoint: { marks: { appliedIndex: 11 } } })
+    expect(apply(1)).toMatchObject({ sync: true, checkpoint: { stateMeta: { appliedIndex: 11 } } })
   })
 })
 
@@ -81,7 +85,7 @@ describe('the log', () => {
     first?.checkpoint?.onFinished(true)
     expect(writer.build(undefined)).toMatchObject({
       metadata: { logStart: { index: 11 } },
-      startsAnew: false,
+      discardsEarlierEntries: false,
       sync: true,
     })
     expect(apply(4)?.metadata).toEqual({})

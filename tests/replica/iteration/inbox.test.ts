@@ -24,8 +24,8 @@ test('messages are returned once and in order, and those beyond the capacity are
 
 test('ticks accumulate until they are taken', () => {
   const inbox = new ReplicaInbox(1)
-  inbox.tick(1)
-  inbox.tick(1)
+  inbox.addTicks(1)
+  inbox.addTicks(1)
   expect([inbox.takeTicks(), inbox.takeTicks()]).toEqual([2, 0])
 })
 

@@ -18,13 +18,13 @@ function makeView() {
 describe('the cluster clock shown to clients', () => {
   test('is extrapolated between timestamps up to a limit, and stops without a leader', () => {
     const { time, view } = makeView()
-    view.change({ role: 'follower', term: 1, leader: OTHER }, time.nowMs)
+    view.update({ role: 'follower', term: 1, leader: OTHER }, time.nowMs)
     view.recordClock(500, time.nowMs)
     time.nowMs += 300
     expect(view.clockNowMs()).toBe(800)
     time.nowMs += 5000
     expect(view.clockNowMs()).toBe(1500)
-    view.change({ role: 'follower', term: 2, leader: undefined }, time.nowMs)
+    view.update({ role: 'follower', term: 2, leader: undefined }, time.nowMs)
     expect(view.clockNowMs()).toBe(500)
   })
 })
@@ -33,26 +33,26 @@ describe('a leader change', () => {
   test('is reported only when this member first becomes leader, with the start time in wall-clock time', () => {
     const { view } = makeView()
     expect(view.sinceWallMs).toBe(0)
-    expect(view.change({ role: 'leader', term: 2, leader: ME }, 200)).toBe(true)
+    expect(view.update({ role: 'leader', term: 2, leader: ME }, 200)).toBe(true)
     expect(view.sinceWallMs).toBe(5100)
-    expect(view.change({ role: 'leader', term: 3, leader: ME }, 300)).toBe(false)
-    expect(view.role.term).toBe(3)
+    expect(view.update({ role: 'leader', term: 3, leader: ME }, 300)).toBe(false)
+    expect(view.roleView.term).toBe(3)
   })
 })
 
 test('leaderChanges counts each newly known leader, but not the loss of a leader', () => {
   const { view, stats } = makeView()
-  view.change({ role: 'follower', term: 1, leader: OTHER }, 200)
-  view.change({ role: 'candidate', term: 2, leader: undefined }, 300)
-  view.change({ role: 'leader', term: 2, leader: ME }, 400)
-  view.change({ role: 'leader', term: 2, leader: ME }, 500)
+  view.update({ role: 'follower', term: 1, leader: OTHER }, 200)
+  view.update({ role: 'candidate', term: 2, leader: undefined }, 300)
+  view.update({ role: 'leader', term: 2, leader: ME }, 400)
+  view.update({ role: 'leader', term: 2, leader: ME }, 500)
   expect(stats.leaderChanges).toBe(2)
 })
 
 describe('a timed-out write', () => {
   test('is classified as a lost leader, a lost connection or a plain timeout', () => {
     const { view } = makeView()
-    view.change({ role: 'follower', term: 1, leader: OTHER }, 200)
+    view.update({ role: 'follower', term: 1, leader: OTHER }, 200)
     view.recordPeerContact(250)
     expect(view.timeoutCode(200)).toBe('MUSTER_TIMEOUT_LEADER_LOST')
     expect(view.timeoutCode(201)).toBe('MUSTER_TIMEOUT')

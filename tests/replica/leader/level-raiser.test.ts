@@ -8,11 +8,11 @@ const storeAt = (level: number, authIndex = 0) => ({ level, auth: { index: authI
 
 test('a feature level raise is proposed once per term, and not if the level is already in use', () => {
   const raiser = new LevelRaiser(() => 4)
-  raiser.proposed(5)
+  raiser.markProposed(5)
   expect([
-    raiser.due(storeAt(3, 7), MEMBERS, 5),
-    raiser.due(storeAt(3, 7), MEMBERS, 6)?.to,
-    raiser.due(storeAt(4, 7), MEMBERS, 7),
+    raiser.dueCommand(storeAt(3, 7), MEMBERS, 5),
+    raiser.dueCommand(storeAt(3, 7), MEMBERS, 6)?.to,
+    raiser.dueCommand(storeAt(4, 7), MEMBERS, 7),
   ]).toEqual([undefined, 4, undefined])
 })
 
@@ -26,6 +26,6 @@ test.for([
   "decides whether to raise the feature level to 4 (fences) from each member's last handshake: %s",
   ([, levels, authIndex, to]) => {
     const raiser = new LevelRaiser((id) => levels[id] ?? 0)
-    expect(raiser.due(storeAt(3, authIndex), MEMBERS, 5)?.to).toBe(to)
+    expect(raiser.dueCommand(storeAt(3, authIndex), MEMBERS, 5)?.to).toBe(to)
   },
 )

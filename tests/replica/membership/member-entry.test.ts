@@ -2,11 +2,11 @@
 import { describe, expect, test } from 'vitest'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import {
-  coreChangeOf,
   decodeMemberChange,
   encodeMemberChange,
   LEARNERS_MAX,
   type MemberChange,
+  raftChangeOf,
   storeCommandOf,
   validateMemberChange,
 } from '../../../src/replica/membership/member-entry.ts'
@@ -112,7 +112,7 @@ describe('a membership change', () => {
   })
 
   test('maps to the matching Raft change and store command', () => {
-    expect(CHANGES.map((change) => coreChangeOf(change)?.kind)).toEqual([
+    expect(CHANGES.map((change) => raftChangeOf(change)?.kind)).toEqual([
       'addLearner',
       undefined,
       undefined,

@@ -15,7 +15,7 @@ function makeLoneReplica() {
   const state = { removed: 0 }
   const made = makeReplica(['a'], {
     transport: { send: () => {}, sendSnapshot: () => {}, setRemotes: (remotes) => told.push([...remotes]) },
-    removed: () => {
+    onRemoved: () => {
       state.removed++
     },
   })
@@ -43,7 +43,7 @@ test('an added member becomes a learner, is listed, is passed to the transport a
   ])
   expect(replica.store.members.get(NEW)).toEqual({ id: NEW, name: '', peerURLs: URLS, clientURLs: [] })
   expect(told).toEqual([[[NEW, URLS]]])
-  expect(replica.members.isAlone).toBe(true)
+  expect(replica.members.isOnlyVoter).toBe(true)
 })
 
 test('an updated member is contacted at its new URLs, and a removed member stays connected for a while', () => {
@@ -61,7 +61,7 @@ test('a removed member is dropped from the transport and the statistics after a 
   const { replica, told, pass } = makeLoneReplica()
   change(replica, { kind: 'add', id: NEW, peerUrls: URLS })
   change(replica, { kind: 'remove', id: NEW })
-  replica.unreachable(NEW)
+  replica.onUnreachable(NEW)
   expect(replica.stats.followers.has(NEW)).toBe(true)
   for (let waited = 0; waited < 1500 && replica.members.receivesLog(NEW); waited += 100) {
     pass(100)

@@ -3,13 +3,13 @@
 import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
 import { type EntryKind, memberId, type Proposal } from '../../../src/raft/types.ts'
-import { type LargeBounds, LargeProposals } from '../../../src/replica/requests/large-proposals.ts'
+import { LargeProposals, type LargeWriteLimits } from '../../../src/replica/requests/large-proposals.ts'
 import type { ReplicaWriteResult } from '../../../src/replica/requests/waiters.ts'
 import { encodeCommand } from '../../../src/store/commands/command-codec.ts'
 import { command } from '../../support/store-rig.ts'
 import { makeReplica, setCommand, turns } from '../builders.ts'
 
-const BOUNDS: LargeBounds = {
+const BOUNDS: LargeWriteLimits = {
   smallBytesMax: 10,
   batchBytesMax: 100,
   heldBytesMax: 300,
@@ -40,7 +40,7 @@ describe('proposals forwarded by a follower', () => {
     expect(large.holdBackLarge(propose(1, proposal(2, 11), proposal(3, 1)))).toEqual(propose(1, proposal(3, 1)))
     expect(large.holdBackLarge(propose(1, proposal(4, 200)))).toBeUndefined()
     expect(large.mayAppend(1, 0, 0)).toBe(true)
-    expect([large.next([]), large.next([]), large.next([])]).toEqual([
+    expect([large.nextBatch([]), large.nextBatch([]), large.nextBatch([])]).toEqual([
       propose(1, proposal(2, 11)),
       propose(1, proposal(4, 200)),
       undefined,
@@ -51,9 +51,9 @@ describe('proposals forwarded by a follower', () => {
     const large = new LargeProposals(BOUNDS)
     for (const seq of [1, 2, 3]) large.holdBackLarge(propose(1, proposal(seq, 150)))
     large.mayAppend(1, 0, 0)
-    expect(large.next([])).toEqual(propose(1, proposal(1, 150)))
+    expect(large.nextBatch([])).toEqual(propose(1, proposal(1, 150)))
     large.holdBackLarge(propose(1, proposal(4, 150)))
-    expect([large.next([]), large.next([]), large.next([])]).toEqual([
+    expect([large.nextBatch([]), large.nextBatch([]), large.nextBatch([])]).toEqual([
       propose(1, proposal(2, 150)),
       propose(1, proposal(4, 150)),
       undefined,
@@ -67,7 +67,7 @@ describe('proposals forwarded by a follower', () => {
     large.markAppended(0, 5)
     // The entry may have been cut off: nobody waits for it in the next term.
     expect(large.mayAppend(2, 0, 3)).toBe(true)
-    expect(large.next([])).toBeUndefined()
+    expect(large.nextBatch([])).toBeUndefined()
   })
 })
 
@@ -75,20 +75,20 @@ test('local and forwarded large proposals alternate, and local ones are batched 
   const large = new LargeProposals(BOUNDS)
   for (const seq of [1, 2]) large.holdBackLarge(propose(0, proposal(seq, 50)))
   const own = [proposal(7, 50), proposal(8, 50), proposal(9, 50)]
-  expect([large.next(own), large.next(own), large.next(own), large.next(own.slice(2))]).toEqual([
+  expect([large.nextBatch(own), large.nextBatch(own), large.nextBatch(own), large.nextBatch(own.slice(2))]).toEqual([
     propose(0, proposal(1, 50)),
     { ownCount: 2 },
     propose(0, proposal(2, 50)),
     { ownCount: 1 },
   ])
-  expect(large.next([proposal(10, 500)])).toEqual({ ownCount: 1 })
+  expect(large.nextBatch([proposal(10, 500)])).toEqual({ ownCount: 1 })
 })
 
 test('a large proposal waits for the previous write, plus twice its duration if there is other traffic', () => {
   const large = new LargeProposals(BOUNDS)
   expect(large.mayAppend(1, 0, 4)).toBe(true)
   large.markAppended(0, 5)
-  large.noteSmall()
+  large.recordSmallProposal()
   expect([
     large.mayAppend(1, 40, 4),
     large.mayAppend(1, 50, 5),
@@ -112,7 +112,7 @@ test('a leader applies large writes one at a time and lets small writes through 
     while (replica.poll() !== undefined) {
       replica.flushResults()
       pass(5)
-      replica.written()
+      replica.markWritten()
     }
     replica.flushResults()
   }

@@ -3,7 +3,12 @@ import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import type { RequestFailureCode } from '../../../src/replica/ports.ts'
-import { overloaded, RequestWaiters, requestFailure, type WriteWaiter } from '../../../src/replica/requests/waiters.ts'
+import {
+  overloadFailure,
+  RequestWaiters,
+  requestFailure,
+  type WriteWaiter,
+} from '../../../src/replica/requests/waiters.ts'
 import type { Outcome } from '../../../src/store/commands/outcome.ts'
 import { ME, makeWaiter } from '../builders.ts'
 
@@ -20,7 +25,7 @@ describe('pending writes', () => {
     const waiter = makeWaiter(1)
     waiters.addWrite(waiter)
     waiters.markProposed(1)
-    waiters.settle(waiter, OUTCOME)
+    waiters.completeWrite(waiter, OUTCOME)
     expect([waiter.heard, waiters.size]).toEqual([[], 0])
     waiters.flush()
     waiters.flush()
@@ -31,12 +36,12 @@ describe('pending writes', () => {
     const waiters = new RequestWaiters(10, 1000)
     const waiter = makeWaiter(1, 1000)
     waiters.addWrite(waiter)
-    waiters.expire(999, explain)
-    expect(waiters.unproposed()).toEqual([waiter])
-    waiters.expire(1000, explain)
+    waiters.failTimedOut(999, explain)
+    expect(waiters.unproposedWrites()).toEqual([waiter])
+    waiters.failTimedOut(1000, explain)
     waiters.flush()
     expect(waiter.heard).toEqual(refused('MUSTER_NO_LEADER'))
-    expect([waiters.unproposed(), waiters.find(1)]).toEqual([[], undefined])
+    expect([waiters.unproposedWrites(), waiters.find(1)]).toEqual([[], undefined])
   })
 
   test('time out with an unknown outcome if they were already proposed', () => {
@@ -44,7 +49,7 @@ describe('pending writes', () => {
     const waiter = makeWaiter(1, 1000)
     waiters.addWrite(waiter)
     waiters.markProposed(3)
-    waiters.expire(1000, explain)
+    waiters.failTimedOut(1000, explain)
     waiters.flush()
     expect(waiter.heard).toEqual(refused('MUSTER_TIMEOUT_CONNECTION_LOST'))
   })
@@ -58,11 +63,11 @@ describe('pending writes', () => {
     waiters.markProposed(2)
     waiters.onNewTerm(2)
     waiters.onNewTerm(3)
-    expect(waiters.unproposed()).toEqual([first, second])
-    waiters.expire(1000, explain)
+    expect(waiters.unproposedWrites()).toEqual([first, second])
+    waiters.failTimedOut(1000, explain)
     waiters.flush()
     expect(first.heard).toEqual(refused('MUSTER_NO_LEADER'))
-    expect(waiters.unproposed()).toEqual([second])
+    expect(waiters.unproposedWrites()).toEqual([second])
   })
 
   test('are proposed again in arrival order at the next tick if the transport never sent them', () => {
@@ -76,9 +81,9 @@ describe('pending writes', () => {
       return { kind: 'propose', from: ME, to: memberId('b2'), term, proposals }
     }
     waiters.requeueUnsent([propose(1, first), propose(2, third, second, later)])
-    expect(waiters.unproposed()).toEqual([later])
-    waiters.expire(10, explain)
-    expect(waiters.unproposed()).toEqual([second, third, later])
+    expect(waiters.unproposedWrites()).toEqual([later])
+    waiters.failTimedOut(10, explain)
+    expect(waiters.unproposedWrites()).toEqual([second, third, later])
   })
 
   test('fail with MUSTER_NO_LEADER if they were never sent and their deadline passes', () => {
@@ -87,10 +92,10 @@ describe('pending writes', () => {
     waiters.addWrite(waiter)
     waiters.markProposed(2)
     waiters.requeueUnsent([{ kind: 'propose', from: ME, to: memberId('b2'), term: 2, proposals: [waiter.proposal] }])
-    waiters.expire(1000, explain)
+    waiters.failTimedOut(1000, explain)
     waiters.flush()
     expect(waiter.heard).toEqual(refused('MUSTER_NO_LEADER'))
-    expect(waiters.unproposed()).toEqual([])
+    expect(waiters.unproposedWrites()).toEqual([])
   })
 
   test('are limited by total bytes, but a single write of any size is allowed', () => {
@@ -101,10 +106,10 @@ describe('pending writes', () => {
     waiters.addWrite(first)
     expect([waiters.limitReached(1), waiters.limitReached(2)]).toEqual([undefined, 'waitingBytesMax'])
     waiters.markProposed(1)
-    waiters.settle(first, OUTCOME)
+    waiters.completeWrite(first, OUTCOME)
     expect(waiters.limitReached(bytes + 1)).toBeUndefined()
     waiters.addWrite(makeWaiter(2, 1000))
-    waiters.expire(1000, explain)
+    waiters.failTimedOut(1000, explain)
     expect(waiters.limitReached(1_000_000)).toBeUndefined()
   })
 
@@ -114,7 +119,7 @@ describe('pending writes', () => {
     waiters.addWrite(first)
     waiters.markProposed(1)
     waiters.addWrite(second)
-    waiters.failUnproposed(overloaded('uncommittedBytesMax'))
+    waiters.failUnproposed(overloadFailure('uncommittedBytesMax'))
     waiters.flush()
     expect([first.heard, second.heard]).toEqual([
       [],
@@ -132,10 +137,10 @@ describe('pending writes', () => {
     waiters.markProposed(2)
     waiters.addWrite(third)
     waiters.onNewTerm(2)
-    expect(waiters.unproposed().map((waiter) => waiter.proposal.seq)).toEqual([1, 3])
+    expect(waiters.unproposedWrites().map((waiter) => waiter.proposal.seq)).toEqual([1, 3])
     waiters.markProposed(2)
     waiters.onNewTerm(2)
-    expect(waiters.unproposed()).toEqual([])
+    expect(waiters.unproposedWrites()).toEqual([])
   })
 
   test('fail with an unknown outcome if a snapshot covers their term, and otherwise keep waiting', () => {
@@ -149,7 +154,7 @@ describe('pending writes', () => {
     waiters.onSnapshotInstalled(2)
     waiters.flush()
     expect([jumped.heard, later.heard, waiting.heard]).toEqual([refused('MUSTER_TIMEOUT_LEADER_LOST'), [], []])
-    expect(waiters.unproposed()).toEqual([waiting])
+    expect(waiters.unproposedWrites()).toEqual([waiting])
   })
 
   test('fail with MUSTER_STOPPED, together with pending reads, when the member stops', () => {
@@ -182,7 +187,7 @@ describe('pending writes', () => {
     const again = makeWaiter(2)
     const first = { ...makeWaiter(1), done: () => waiters.addWrite(again) }
     waiters.addWrite(first)
-    waiters.settle(first, OUTCOME)
+    waiters.completeWrite(first, OUTCOME)
     waiters.flush()
     expect(waiters.find(2)).toBe(again)
   })
@@ -200,12 +205,12 @@ describe('pending reads', () => {
     const heard = [makeRead(waiters), makeRead(waiters)]
     const context = waiters.batchReads()
     expect(waiters.hasUnsubmittedReads()).toBe(false)
-    waiters.applied(50)
+    waiters.completeReadsUpTo(50)
     waiters.readReady(context, 60)
-    waiters.applied(59)
+    waiters.completeReadsUpTo(59)
     waiters.flush()
     expect(heard).toEqual([[], []])
-    waiters.applied(60)
+    waiters.completeReadsUpTo(60)
     waiters.flush()
     expect(heard).toEqual([[undefined], [undefined]])
     expect(waiters.size).toBe(0)
@@ -216,10 +221,10 @@ describe('pending reads', () => {
     const heard = makeRead(waiters)
     waiters.readDropped(waiters.batchReads())
     expect(waiters.hasUnsubmittedReads()).toBe(false)
-    waiters.expire(1, explain)
+    waiters.failTimedOut(1, explain)
     expect(waiters.hasUnsubmittedReads()).toBe(true)
     waiters.readReady(waiters.batchReads(), 0)
-    waiters.applied(0)
+    waiters.completeReadsUpTo(0)
     waiters.flush()
     expect(heard).toEqual([undefined])
   })
@@ -228,7 +233,7 @@ describe('pending reads', () => {
     const waiters = new RequestWaiters(10, 1000)
     const [long, short] = [makeRead(waiters, 5000), makeRead(waiters, 1000)]
     waiters.batchReads()
-    waiters.expire(1000, explain)
+    waiters.failTimedOut(1000, explain)
     waiters.flush()
     expect([long, short]).toEqual([[], refused('MUSTER_TIMEOUT')])
   })

@@ -48,7 +48,7 @@ test('a long-pending write does not make the queue keep a slot for every complet
     line.delete(seq)
   }
   expect([...line.values()]).toEqual([0])
-  expect(line.places).toBeLessThan(100)
+  expect(line.slotCount).toBeLessThan(100)
 })
 
 test('a sequence number cannot be reused', () => {

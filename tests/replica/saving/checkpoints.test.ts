@@ -9,12 +9,12 @@ const MEMBERSHIP = { voters: [ME], learners: [] }
 function make(bounds: Partial<CheckpointBounds> = {}, room?: () => CheckpointCapacity) {
   const rig = new StoreRig()
   const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, ...bounds }, 0, room)
-  const take = () => checkpoints.take(rig.store, MEMBERSHIP)
+  const take = () => checkpoints.captureIfDue(rig.store, MEMBERSHIP)
   /** A turn that applies entries which change no node. */
   const turn = (count: number, bytes = 0) => {
     for (let at = 0; at < count; at++) {
       rig.apply(undefined)
-      checkpoints.count([makeEntry(rig.store.appliedIndex, 1, { data: new Uint8Array(bytes) })])
+      checkpoints.countApplied([makeEntry(rig.store.appliedIndex, 1, { data: new Uint8Array(bytes) })])
     }
     return take()
   }
@@ -27,7 +27,7 @@ describe('checkpoint scheduling', () => {
     for (const appliedIndex of [10, 20]) {
       expect(turn(9)).toBeUndefined()
       const checkpoint = turn(1)
-      expect(checkpoint).toMatchObject({ marks: { appliedIndex }, membership: MEMBERSHIP, isFull: false })
+      expect(checkpoint).toMatchObject({ stateMeta: { appliedIndex }, membership: MEMBERSHIP, isFull: false })
       checkpoint?.onFinished(true)
     }
   })
@@ -51,7 +51,7 @@ describe('checkpoint scheduling', () => {
 
   test('starts a second concurrent checkpoint only at four times the threshold', () => {
     const { turn } = make()
-    expect([turn(10), turn(39), turn(1)].map((checkpoint) => checkpoint?.marks.appliedIndex)).toEqual([
+    expect([turn(10), turn(39), turn(1)].map((checkpoint) => checkpoint?.stateMeta.appliedIndex)).toEqual([
       10,
       undefined,
       50,
@@ -73,7 +73,7 @@ describe('checkpoint scheduling', () => {
     for (const { rig, turn } of [patient, overdue]) {
       rig.do(command.set('/d/k'))
       rig.do(command.remove('/d', { recursive: true }))
-      expect([rig.store.sweeping, turn(39)]).toEqual([true, undefined])
+      expect([rig.store.isSweeping, turn(39)]).toEqual([true, undefined])
     }
     patient.rig.store.sweep()
     expect(patient.take()).toBeDefined()
@@ -157,7 +157,7 @@ describe('checkpoints when disk space is low', () => {
     expect(done).toHaveBeenCalledOnce()
     expect(checkpoints.savedIndex).toBe(0)
     room = 'enough'
-    expect(take()).toMatchObject({ marks: { appliedIndex: 1 } })
+    expect(take()).toMatchObject({ stateMeta: { appliedIndex: 1 } })
   })
 
   test('an overdue checkpoint is deferred too, but a repair is not', () => {
@@ -174,7 +174,7 @@ describe('checkpoints when disk space is low', () => {
     expect(checkpoint).toMatchObject({
       blocks: [],
       retentionBounds: { eventsMax: 0 },
-      marks: { clearedTo: rig.store.storeIndex },
+      stateMeta: { clearedTo: rig.store.storeIndex },
     })
     expect([...checkpoint.changes].map(([path]) => path)).toContain('/a')
   })

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import { bootstrap, clusterId, initialMemberId } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState, clusterId, initialMemberId } from '../../../src/replica/start/bootstrap.ts'
 
 const MEMBERS = [
   { name: 'n1', peerUrls: ['http://127.0.0.1:2380'] },
@@ -37,7 +37,7 @@ describe('member and cluster ids', () => {
 
 describe('a new cluster', () => {
   test('has the same initial state on every member, regardless of the order of the member list', () => {
-    const [a, b] = [bootstrap(MEMBERS, 'n1', 'tok', {}), bootstrap([...MEMBERS].reverse(), 'n3', 'tok', {})]
+    const [a, b] = [bootstrapState(MEMBERS, 'n1', 'tok', {}), bootstrapState([...MEMBERS].reverse(), 'n3', 'tok', {})]
     expect(a.raft.identity.clusterId).toBe(b.raft.identity.clusterId)
     expect(a.raft.identity.memberId).not.toBe(b.raft.identity.memberId)
     expect(a.raft.membership).toEqual(b.raft.membership)
@@ -47,12 +47,12 @@ describe('a new cluster', () => {
   })
 
   test('includes its member list in the initial checkpoint', () => {
-    expect([...bootstrap(MEMBERS, 'n1', 'tok', {}).store.captureCheckpoint(true).changes].length).toBeGreaterThan(
+    expect([...bootstrapState(MEMBERS, 'n1', 'tok', {}).store.captureCheckpoint(true).changes].length).toBeGreaterThan(
       MEMBERS.length,
     )
   })
 
   test('cannot be bootstrapped under a name that is not in the member list', () => {
-    expect(() => bootstrap(MEMBERS, 'n4', 'tok', {})).toThrow(/cannot bootstrap as "n4"/)
+    expect(() => bootstrapState(MEMBERS, 'n4', 'tok', {})).toThrow(/cannot bootstrap as "n4"/)
   })
 })

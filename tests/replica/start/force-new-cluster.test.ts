@@ -5,7 +5,7 @@ import { EntryKind } from '../../../src/raft/types.ts'
 import type { StoredRaftState } from '../../../src/replica/disk.ts'
 import { encodeMemberChange } from '../../../src/replica/membership/member-entry.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../../src/replica/start/bootstrap.ts'
 import { toSingleMemberCluster } from '../../../src/replica/start/force-new-cluster.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { makeEntry, setCommand } from '../builders.ts'
@@ -14,7 +14,7 @@ const MEMBERS = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://127
 const URLS = ['http://10.0.0.9:2380']
 
 function deadMember() {
-  const { raft, store } = bootstrap(MEMBERS, 'a', 'test', {})
+  const { raft, store } = bootstrapState(MEMBERS, 'a', 'test', {})
   const [other] = raft.membership.voters.filter((id) => id !== raft.identity.memberId)
   const data = encodeMemberChange({ kind: 'promote', id: other ?? raft.identity.memberId })
   const entries = [

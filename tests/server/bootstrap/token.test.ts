@@ -4,7 +4,12 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { DiscoveryError } from '../../../src/server/bootstrap/errors.ts'
-import { type JoinOptions, joinCluster, observeCluster, type Registrant } from '../../../src/server/bootstrap/token.ts'
+import {
+  joinCluster,
+  observeCluster,
+  type Registrant,
+  type TokenDiscoveryOptions,
+} from '../../../src/server/bootstrap/token.ts'
 import { DiscoveryRegistry } from '../../../src/server/bootstrap/token-registry.ts'
 import type { InitialClusterMember } from '../../../src/server/config/config.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -20,7 +25,7 @@ interface Seen {
   readonly waits: number[]
 }
 
-function optionsFor(url: string, seen: Seen = { lines: [], waits: [] }): JoinOptions {
+function optionsFor(url: string, seen: Seen = { lines: [], waits: [] }): TokenDiscoveryOptions {
   const registry = new DiscoveryRegistry({ url, proxy: '' })
   onTestFinished(() => registry.close())
   const note = (fields: object, message: string): void => {
@@ -30,7 +35,7 @@ function optionsFor(url: string, seen: Seen = { lines: [], waits: [] }): JoinOpt
     seen.waits.push(ms)
     if (seen.waits.length > WAITS_MAX) throw new Error('it does not stop trying')
   }
-  return { registry, url, log: { info: note, warn: note }, pause }
+  return { registry, url, log: { info: note, warn: note }, sleep: pause }
 }
 
 /** A registry for a cluster of `size`, and its URL. */
@@ -92,7 +97,7 @@ describe('a discovery token with free slots', () => {
       if (seen.waits.length < 5) return
       for (const at of [1, 2]) await http.ask('PUT', `${TOKEN}/a${at}`, `value=m${at}=http://10.0.0.${at}:2380`)
     }
-    expect(shown(await observeCluster({ ...options, pause }))).toHaveLength(2)
+    expect(shown(await observeCluster({ ...options, sleep: pause }))).toHaveLength(2)
     expect(seen.waits).toEqual([1000, 1000, 1000, 1000, 1000])
     expect(asked.length).toBeLessThan(30)
   })
@@ -179,7 +184,7 @@ describe('requests to the discovery registry', () => {
       await http.ask('PUT', `${TOKEN}/_config/size`, 'value=1')
       await http.server.listen([new URL(`http://127.0.0.1:${port}`)])
     }
-    expect(shown(await joinCluster({ ...options, pause }, registrant(1)))).toHaveLength(2)
+    expect(shown(await joinCluster({ ...options, sleep: pause }, registrant(1)))).toHaveLength(2)
     expect(seen.waits).toEqual([2, 4, 8, 16, 32, 64, 128, 256, 256, 256].map((seconds) => seconds * 1000))
     expect(seen.lines[0]).toMatch(/^cannot reach the discovery token .*: trying again in 2 s .*ECONNREFUSED/)
   })
@@ -241,7 +246,7 @@ describe('requests to the discovery registry', () => {
     })
     const registry = new DiscoveryRegistry({ url, proxy: new URL(proxy).host })
     onTestFinished(() => registry.close())
-    expect(await registry.view()).toMatchObject({ size: 1, entries: [] })
+    expect(await registry.read()).toMatchObject({ size: 1, entries: [] })
     expect(asked).toEqual([`${url}/_config/size`, url])
   })
 })

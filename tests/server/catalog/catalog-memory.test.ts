@@ -1,9 +1,9 @@
 /** Tests that the catalog uses less memory than the keys it is built from, regardless of their contents and how they were written. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { ViewWarning } from '../../../src/server/health/view-warning.ts'
+import { IncompleteViewWarning } from '../../../src/server/health/view-warning.ts'
 import { NODE, ROOT } from '../../support/child.ts'
 import { askConsul } from '../../support/consul-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -58,8 +58,8 @@ test('a service lists 100,000 instances at most', async () => {
 test('the warning lists each incomplete view for ten minutes after it was last reported', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const alarms = new Alarms(SILENT)
-  const { reportIncomplete } = new ViewWarning(alarms)
+  const alarms = new Alarms(SILENT_LOG)
+  const { reportIncomplete } = new IncompleteViewWarning(alarms)
   const after = (minutes) => {
     vi.advanceTimersByTime(minutes * 60_000)
     return alarms.list()[0]?.text.match(/DNS|tags/g)

@@ -4,7 +4,7 @@
  */
 
 import { expect, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
 import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -24,13 +24,13 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
   apply({ kind: 'raiseLevel', to: 2 })
   const replica = {
     store,
-    alarms: new Alarms(SILENT),
+    alarms: new Alarms(SILENT_LOG),
     roleView: { role: 'leader' },
     clockNowMs: () => seconds * 1000,
     write: (command, done) => done(apply(command)),
   }
   const newWatch = (freshness = { ageMs: 0, wasConfirmed: true }) =>
-    new MassExpiryMonitor({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness, leasesMax: 1e6 })
+    new MassExpiryMonitor({ replica, holdMs, log: SILENT_LOG, clock: { wallMs: Date.now }, freshness, leasesMax: 1e6 })
   const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
   const rig = {
     ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids, singles: [] },
@@ -252,7 +252,7 @@ test('instances restored from a backup are not held', async () => {
   const rig = await fleet(FIVE)
   const members = [{ name: 'm', peerUrls: ['http://m:2380'] }]
   restoredState(
-    { store: rig.store, head: { clockMs: 0 }, fileDigest: '' },
+    { store: rig.store, header: { clockMs: 0 }, fileDigest: '' },
     { name: 'm', token: 't', indexAhead: 0, members },
   )
   Object.assign(rig, { renewing: [], watch: rig.newWatch() })
@@ -280,7 +280,7 @@ test.each([
       })
     await rig.pass(10)
   }
-  if (restarts) rig.store.history.clear(rig.store.storeIndex)
+  if (restarts) rig.store.history.clearUpTo(rig.store.storeIndex)
   if (restarts) rig.watch = rig.newWatch()
   await rig.pass(19)
   expect(rig.listed()).toEqual(FIVE)
@@ -331,7 +331,7 @@ test('skips a service with more instances than the tracking limit, and reports i
   rig.watch = new MassExpiryMonitor({
     replica: rig.replica,
     holdMs: 0,
-    log: SILENT,
+    log: SILENT_LOG,
     freshness,
     leasesMax: 4,
     onIncomplete,

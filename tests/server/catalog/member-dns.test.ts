@@ -5,10 +5,10 @@
 import { setImmediate as nextPass } from 'node:timers/promises'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { followedStore } from '../../../src/agents/dns/followed-store.ts'
+import { createFollowedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { putRole } from '../../../src/auth/records.ts'
 import { ReadBudget } from '../../../src/catalog/read-budget.ts'
 import { GuestServices } from '../../../src/server/catalog/guest-services.ts'
@@ -26,7 +26,7 @@ import { command } from '../../support/store-rig.ts'
 const SETTINGS = resolveDnsSettings({ listen: '127.0.0.1:0', domain: 'muster,sky' })
 
 async function serve(store) {
-  const server = await DnsServer.open(SETTINGS, store, SILENT)
+  const server = await DnsServer.open(SETTINGS, store, SILENT_LOG)
   onTestFinished(() => server.close())
   const ask = async (name) => {
     const { rcode, answers } = await askUdp(server.addresses[0].port, name, 'A', { edns: 4096 })
@@ -58,7 +58,7 @@ test('a member and `muster dns` give the same answers for arbitrary SkyDNS recor
     for (const [n, parts] of paths.entries()) member.apply(command.set(`/skydns/sky/${parts.join('/')}`, host(n)))
     const http = await startHttp({}, member)
     onTestFinished(() => http.close())
-    const agent = await serve(followedStore(clientOf([`http://127.0.0.1:${http.port}`]), '/services', SILENT))
+    const agent = await serve(createFollowedStore(clientOf([`http://127.0.0.1:${http.port}`]), '/services', SILENT_LOG))
     const own = await serveMember(member)
     for (const name of asked.map((parts) => `${parts.join('.')}.sky`))
       expect(await own(name), name).toBe(await agent(name))

@@ -67,7 +67,12 @@ test('every renewal in a batch gets the error when the entry fails', () => {
 })
 
 test('only the renewal in a batch that fails its fence check gets error 110', () => {
-  const { answers, add } = start({ ok: true, event: { index: 5 }, found: [undefined, undefined], fenced: new Set([1]) })
+  const { answers, add } = start({
+    ok: true,
+    event: { index: 5 },
+    found: [undefined, undefined],
+    rejectedRenewals: new Set([1]),
+  })
   for (const key of ['/a', '/b', '/c']) add([key])
   vi.runAllTimers()
   expect(answers.map(({ code }) => code)).toEqual([undefined, undefined, 110])

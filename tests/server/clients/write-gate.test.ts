@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
 import { WriteGate } from '../../../src/server/clients/write-gate.ts'
-import { MemoryWatch } from '../../../src/server/health/memory.ts'
+import { MemoryMonitor } from '../../../src/server/health/memory.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
@@ -28,14 +28,14 @@ function gated(heldBytesMax = 8192 * KIB) {
       else waiting.push([asked, done])
     },
   }
-  const memory = new MemoryWatch({ memoryBytes: 8192 * KIB, replica, changed: quiet })
+  const memory = new MemoryMonitor({ memoryBytes: 8192 * KIB, replica, onChange: quiet })
   const gate = new WriteGate({
     replica,
     memory,
     vitals: ROOMY,
     clock: { monotonicMs: () => world.nowMs },
     queuedBytesMax: heldBytesMax,
-    waitMsMax: 7000,
+    queueTimeoutMs: 7000,
   })
   const answers: Record<string, number> = {}
   const write = (asked: Command): void =>

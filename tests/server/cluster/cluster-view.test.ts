@@ -36,11 +36,11 @@ function viewOf(
       members: { membership: { voters: [a, b], learners: [c] }, remotes: () => remotes },
     },
     reporter: {
-      report: async () => {
+      fetchReport: async () => {
         own.rounds += 1
         return OWN
       },
-      handOver: async () => undefined,
+      transferLeadership: async () => undefined,
     },
     ...{ transport, identity, tls: undefined, reportTimeoutMs: 300 },
   })
@@ -48,7 +48,7 @@ function viewOf(
   return view
 }
 
-const port = { report: async () => REPORT, handOver: async () => c }
+const port = { fetchReport: async () => REPORT, transferLeadership: async () => c }
 
 test('reports every member with its lag behind the leader', async () => {
   const { url } = await reportingMember('b', port)
@@ -87,7 +87,7 @@ test('a cached query round is not reused after a peer connection has closed', as
 
 test('reports unknown lag for a member that has not replied to the new leader', async () => {
   const followers = REPORT.followers.slice(0, 1).flatMap((like) => [a, c].map((id) => ({ ...like, id, matchIndex: 0 })))
-  const { url } = await reportingMember('b', { ...port, report: async () => ({ ...REPORT, followers }) })
+  const { url } = await reportingMember('b', { ...port, fetchReport: async () => ({ ...REPORT, followers }) })
   const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).getReport(0)) as Told
   expect(members.map(({ behind }) => behind)).toEqual([REPORT.lastIndex, 0, null])
 })
@@ -104,7 +104,7 @@ test('concurrent callers share one query round, and callers that need more histo
   let most = 0
   const { url } = await reportingMember('b', {
     ...port,
-    report: async () => {
+    fetchReport: async () => {
       open += 1
       most = Math.max(most, open)
       await new Promise(setImmediate)
@@ -125,11 +125,14 @@ test('concurrent callers share one query round, and callers that need more histo
 test('forwards a leadership transfer to the leader and returns the result', async () => {
   const { url } = await reportingMember('b', port)
   const view = viewOf({ b: url })
-  expect(await view.handOver('b')).toEqual({ ok: true, leader: 'c' })
-  expect(await view.handOver(undefined)).toEqual({ ok: true, leader: 'c' })
-  expect(await view.handOver('c')).toEqual({ ok: false, reason: 'moved' })
-  expect(await viewOf({ b: url }, { rounds: 0, leads: true }).handOver('a')).toEqual({ ok: false, reason: 'nobody' })
+  expect(await view.transferLeadership('b')).toEqual({ ok: true, leader: 'c' })
+  expect(await view.transferLeadership(undefined)).toEqual({ ok: true, leader: 'c' })
+  expect(await view.transferLeadership('c')).toEqual({ ok: false, reason: 'leaderChanged' })
+  expect(await viewOf({ b: url }, { rounds: 0, leads: true }).transferLeadership('a')).toEqual({
+    ok: false,
+    reason: 'noTransferee',
+  })
   const mute = await new TestMember({ id: 'b' }).listen()
   onTestFinished(() => mute.close())
-  expect(await viewOf({ b: mute.url }).handOver('b')).toEqual({ ok: false, reason: 'silent' })
+  expect(await viewOf({ b: mute.url }).transferLeadership('b')).toEqual({ ok: false, reason: 'noResponse' })
 })

@@ -8,20 +8,20 @@ import { makeReplica } from '../../replica/builders.ts'
 test("a member that missed a peer URL change learns the new URL from the peer's handshake", () => {
   const { replica } = makeReplica(['a', 'b'])
   const [[other, listed]] = replica.members.remotes()
-  const { identity, greeted } = new Handshakes(
+  const { identity, onHandshake } = new Handshakes(
     { clusterId: 'c1', memberId: replica.id },
     buildConfig(new Map()),
     () => replica,
   )
   // The other's list has the update already, so it does not say that it has moved.
   const headers = handshakeRequestHeaders(
-    { ...identity, memberId: other, peerUrls: ['http://new:2380'], movedTo: [] },
+    { ...identity, memberId: other, peerUrls: ['http://new:2380'], newPeerUrls: [] },
     replica.id,
   )
   const verdict = checkHandshakeRequest(headers, identity, {
     isMember: () => true,
     isRemoved: () => false,
-    onHandshake: greeted,
+    onHandshake,
   })
   expect(verdict).toMatchObject({ from: other })
   expect(replica.members.remotes().get(other)).toEqual([...listed, 'http://new:2380'])

@@ -4,12 +4,12 @@ import { buildConfig } from '../../../src/server/config/build.ts'
 import type { Option } from '../../../src/server/config/option.ts'
 import { OPTION_ROWS } from '../../../src/server/config/options.ts'
 
-function otherThanDefault({ kind, fallback, choices }: Option): string {
-  if (kind === 'integer') return String(Number(fallback) + 1)
-  if (kind === 'switch') return String(fallback !== 'true')
+function otherThanDefault({ kind, defaultValue, choices }: Option): string {
+  if (kind === 'integer') return String(Number(defaultValue) + 1)
+  if (kind === 'switch') return String(defaultValue !== 'true')
   if (kind === 'urls') return 'http://127.0.0.9:9'
   if (kind === 'cluster') return 'other=http://127.0.0.9:9'
-  return choices?.find((choice) => choice !== fallback) ?? 'other'
+  return choices?.find((choice) => choice !== defaultValue) ?? 'other'
 }
 
 test.each(OPTION_ROWS)('the option %s changes its setting', (key, option) => {

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { obsoleteFlag } from '../../../src/server/config/obsolete.ts'
-import { variableOf } from '../../../src/server/config/option.ts'
+import { environmentVariableOf } from '../../../src/server/config/option.ts'
 import { OPTION_ROWS } from '../../../src/server/config/options.ts'
 
 const FLAGS_0_4 = [
@@ -78,7 +78,7 @@ describe('etcd flag compatibility', () => {
 
   test('recognizes the ETCD_ environment variable of every flag', () => {
     for (const flag of new Set([...FLAGS_0_4, ...FLAGS_2_3, ...FLAGS_INSTALLED])) {
-      const loaded = loadConfig([], { [variableOf(flag, 'ETCD_')]: 'x' })
+      const loaded = loadConfig([], { [environmentVariableOf(flag, 'ETCD_')]: 'x' })
       const said = 'exit' in loaded ? (loaded.exit.stderr ?? '') : loaded.warnings.join('\n')
       expect(said, flag).not.toContain('unrecognized')
     }

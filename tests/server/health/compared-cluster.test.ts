@@ -37,7 +37,7 @@ class Home {
 
   async start(): Promise<void> {
     const log = pino({ level: 'debug' }, { write: (line) => this.#noteLine(line) })
-    this.#member = await startMember(this.#config, log, { isEmbedded: true, comparisonPace: PACE })
+    this.#member = await startMember(this.#config, log, { isEmbedded: true, consistencyCheckSchedule: PACE })
     await this.#member.ready
   }
 

@@ -1,6 +1,6 @@
 /** Tests the leader's comparison of member data. A difference raises an alarm on the affected members, and there are no false alarms. */
 import { expect, test } from 'vitest'
-import type { ComparisonPort, DigestAtIndex } from '../../../src/peer/comparison.ts'
+import type { ComparisonHandlers, DigestAtIndex } from '../../../src/peer/comparison.ts'
 import { applyAll, type ComparedTree, comparedTrees } from '../../support/compared-trees.ts'
 import { eventually } from '../../support/eventually.ts'
 import { command, ttl } from '../../support/store-rig.ts'
@@ -91,7 +91,7 @@ test('the alarm for a divergent member stays while it is unreachable, and clears
 
 test('retries the comparison at a later index when a member has already passed the requested one', async () => {
   const asked: number[] = []
-  const port: ComparisonPort = {
+  const port: ComparisonHandlers = {
     digestAt: async (index, signal) => {
       asked.push(index)
       return asked.length <= 2 ? 'passed' : (late as ComparedTree).comparisons.digestAt(index, signal)
@@ -108,7 +108,7 @@ test('retries the comparison at a later index when a member has already passed t
 const digest: DigestAtIndex = { index: 1, digest: '0'.repeat(64), spacing: 1, sums: [] }
 const judged = (): void => {}
 
-test.each<[string, ComparisonPort]>([
+test.each<[string, ComparisonHandlers]>([
   ['answers for another index', { digestAt: async () => digest, onComparisonResult: judged }],
   [
     'answers nonsense',

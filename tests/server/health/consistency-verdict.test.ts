@@ -7,7 +7,7 @@ import {
   effectiveResult,
   groupByDigest,
   suspectMembers,
-} from '../../../src/server/health/consistency-verdict.ts'
+} from '../../../src/server/health/consistency-result.ts'
 
 /** Each letter is a member; equal digits are equal data: `a1 b1 c2`. */
 function verdictOf(text: string, index = 7): ComparisonResult {

@@ -36,12 +36,12 @@ test('a quota uses the same stages as the disk, and the tighter limit applies', 
   const judged = (storeMib: number, quotaMib: number) =>
     evaluateSpace({ ...disk, fileBytes: storeMib * MIB, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
   expect(judged(700, 1000)).toMatchObject({ stage: 'ample' })
-  expect(judged(900, 1000)).toMatchObject({ stage: 'low', bound: 'quota' })
-  expect(judged(1000, 1000)).toMatchObject({ stage: 'full', bound: 'quota', leftBytes: 0 })
+  expect(judged(900, 1000)).toMatchObject({ stage: 'low', limitedBy: 'quota' })
+  expect(judged(1000, 1000)).toMatchObject({ stage: 'full', limitedBy: 'quota', leftBytes: 0 })
   // None, and one that would leave no room for anything.
   expect([judged(1000, 0).stage, judged(1000, -1).stage, judged(10, 1).stage]).toEqual(['ample', 'ample', 'ample'])
   const shortDisk = { freeBytes: 100 * MIB, diskBytes: LARGE, fileBytes: 900 * MIB, storeBytes: 900 * MIB }
-  expect(evaluateSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
+  expect(evaluateSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', limitedBy: 'disk' })
 })
 
 test('the reported size limit is the size at which writes are refused', () => {

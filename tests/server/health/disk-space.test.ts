@@ -5,7 +5,7 @@
 import { expect, test, vi } from 'vitest'
 import type { DiskSpace } from '../../../src/disk/usage.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
-import { SpaceWatch } from '../../../src/server/health/disk-space.ts'
+import { DiskSpaceMonitor } from '../../../src/server/health/disk-space.ts'
 import { SILENT } from '../../replica/builders.ts'
 import { eventually } from '../../support/eventually.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -22,7 +22,7 @@ class FakeDisk {
   checkpoints = 0
   changedRowBytes = 0
   removedBytes = 0
-  room = async (): Promise<DiskSpace> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
+  room = async (): Promise<DiskSpace> => ({ freeBytes: 2 * GIB - this.storeBytes, totalBytes: 2 * GIB })
   sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
   compact = async (): Promise<boolean> => {
     this.compactions += 1
@@ -45,8 +45,8 @@ class FakeDisk {
 function watchOver(disk: FakeDisk) {
   const alarms = new Alarms(SILENT)
   const stages: string[] = []
-  const watch = new SpaceWatch({
-    ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0, eventHistoryBytes: 64 * MIB },
+  const watch = new DiskSpaceMonitor({
+    ...{ disk, measureDiskSpace: disk.room, log: SILENT, quotaBytes: 0, eventHistoryBytes: 64 * MIB },
     replica: {
       alarms,
       store: { tree: disk, unsavedBytes: 0, unsavedEvents: () => [] },
@@ -55,7 +55,7 @@ function watchOver(disk: FakeDisk) {
         done()
       },
     },
-    changed: () => void stages.push(watch.stage),
+    onChange: () => void stages.push(watch.stage),
   })
   return { watch, alarms, stages }
 }
@@ -64,7 +64,7 @@ test('measures free space again as writes use it up, without waiting for the pol
   const disk = new FakeDisk()
   const { watch, alarms, stages } = watchOver(disk)
   await watch.poll()
-  expect(watch.boundBytes).toBe(Math.floor((2 * GIB - 256 * MIB) / 3))
+  expect(watch.databaseBytesMax).toBe(Math.floor((2 * GIB - 256 * MIB) / 3))
   while (watch.stage !== 'full') {
     disk.write(8 * MIB)
     watch.onWritten()
@@ -132,21 +132,21 @@ test('temporary disk use while tables are rewritten does not count as low space'
 function watchSmallDisk() {
   const rig = new StoreRig()
   for (let at = 0; at < 10; at++) rig.do(command.set(`/${at}`, 'x'.repeat(MIB)))
-  rig.store.captureCheckpoint().saved()
+  rig.store.captureCheckpoint().markSaved()
   const disk = {
     freeMib: 40,
     writtenBytes: 0,
     sizes: async () => ({ fileBytes: 18 * MIB, checkpointBytes: 10 * MIB }),
     compact: async () => false,
   }
-  const watch = new SpaceWatch({
+  const watch = new DiskSpaceMonitor({
     disk,
-    room: async () => ({ freeBytes: disk.freeMib * MIB, allBytes: 64 * MIB }),
+    measureDiskSpace: async () => ({ freeBytes: disk.freeMib * MIB, totalBytes: 64 * MIB }),
     replica: { alarms: new Alarms(SILENT), store: rig.store, requestCheckpoint: (done) => done() },
     log: SILENT,
     quotaBytes: 0,
     eventHistoryBytes: 64 * MIB,
-    changed() {},
+    onChange() {},
   })
   const stateAt = async (freeMib: number): Promise<string> => {
     disk.freeMib = freeMib
@@ -156,14 +156,14 @@ function watchSmallDisk() {
       await watch.poll()
       return sizes.mock.calls.length > 0
     })
-    return `${watch.allowance} ${watch.roomForCheckpoint()}`
+    return `${watch.allowance} ${watch.checkpointCapacity()}`
   }
   return { rig, watch, stateAt }
 }
 
 test('writes stop when another program fills the disk, and checkpoints stop when no compaction fits', async () => {
   const { watch, stateAt } = watchSmallDisk()
-  expect(watch.roomForCheckpoint(), 'before the first measurement').toBe('none')
+  expect(watch.checkpointCapacity(), 'before the first measurement').toBe('none')
   expect(await stateAt(40)).toBe('all enough')
   expect(await stateAt(13)).toBe('small enough')
   expect(watch.stage).toBe('out')
@@ -174,10 +174,10 @@ test('writes stop when another program fills the disk, and checkpoints stop when
 test('a burst of writes cannot overrun the disk between two measurements', async () => {
   const { watch, stateAt } = watchSmallDisk()
   await stateAt(20)
-  expect([1, 2, 3].map(() => watch.claim(MIB, true))).toEqual([true, true, false])
-  expect([10, 10].map((mib) => watch.claim(mib * MIB, false))).toEqual([true, false])
+  expect([1, 2, 3].map(() => watch.tryClaim(MIB, true))).toEqual([true, true, false])
+  expect([10, 10].map((mib) => watch.tryClaim(mib * MIB, false))).toEqual([true, false])
   await stateAt(20)
-  expect(watch.claim(MIB, true)).toBe(true)
+  expect(watch.tryClaim(MIB, true)).toBe(true)
 })
 
 test('discards the event history only if most keys were deleted and the checkpoint does not fit otherwise', async () => {

@@ -1,7 +1,7 @@
 /** Tests that a member tracks how stale its data may be, and disconnects watchers when the data is too stale. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { Freshness } from '../../../src/server/health/freshness.ts'
 import { testSignal } from '../../support/scratch.ts'
@@ -12,8 +12,8 @@ function member(isAlone) {
   const reads = []
   const replica = {
     quorumRead: (done) => reads.push(done),
-    alarms: new Alarms(SILENT),
-    members: { isAlone },
+    alarms: new Alarms(SILENT_LOG),
+    members: { isOnlyVoter: isAlone },
     store: { members: {} },
   }
   const freshness = new Freshness(replica, { monotonicMs: () => Date.now() }, 1000)

@@ -30,11 +30,11 @@ async function startHomes(names: readonly string[], memories: readonly number[] 
         pino({ level: 'silent' }),
         {
           isEmbedded: true,
-          measureDiskSpace: async () => ({ freeBytes: home.freeBytes, allBytes: 10 * GIB }),
+          measureDiskSpace: async () => ({ freeBytes: home.freeBytes, totalBytes: 10 * GIB }),
           memoryBytes: memories[at] ?? GIB,
         },
       )
-      onTestFinished(() => member.stop({ handOver: false }))
+      onTestFinished(() => member.stop({ transfersLeadership: false }))
       await member.ready
       return home
     }),

@@ -1,7 +1,7 @@
 /** Tests the memory limit of the store: its formula, the warning before writes are refused, bursts, and snapshots that do not fit. */
 import { expect, test } from 'vitest'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
-import { MemoryWatch } from '../../../src/server/health/memory.ts'
+import { MemoryMonitor } from '../../../src/server/health/memory.ts'
 import { fitsWithSnapshot, isOutOfMemory, storeLimitOf } from '../../../src/server/health/memory-rules.ts'
 
 const MIB = 2 ** 20
@@ -10,7 +10,7 @@ function watching() {
   const quiet = (): void => {}
   const alarms = new Alarms({ debug: quiet, info: quiet, warn: quiet, error: quiet })
   const replica = { alarms, store: { tree: { bytes: 0 }, appliedIndex: 1 }, commitIndex: 1 }
-  const memory = new MemoryWatch({ memoryBytes: 1024 * MIB, replica, changed: quiet })
+  const memory = new MemoryMonitor({ memoryBytes: 1024 * MIB, replica, onChange: quiet })
   const stageAt = (mebibytes: number): string => {
     replica.store.tree.bytes = mebibytes * MIB
     memory.poll()

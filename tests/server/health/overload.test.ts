@@ -1,9 +1,9 @@
 /** Tests when a member considers itself too overloaded to serve its clients, and which work then has priority. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { RenewalBatcher } from '../../../src/server/clients/renewal-batcher.ts'
-import { Overload } from '../../../src/server/health/overload.ts'
+import { OverloadDetector } from '../../../src/server/health/overload.ts'
 import { HandshakeQueue } from '../../../src/server/tls/handshake-queue.ts'
 import { testSignal } from '../../support/scratch.ts'
 
@@ -14,7 +14,7 @@ function start() {
     clock.mockRestore()
     vi.useRealTimers()
   })
-  const overload = new Overload(SILENT)
+  const overload = new OverloadDetector(SILENT_LOG)
   overload.start(testSignal())
   /** The loop is held for so long, and then runs its timers. */
   const stall = (ms) => {
@@ -27,19 +27,19 @@ function start() {
 test('sustained event loop lag slows TTL expiry until 5 s after it ends, but a single stall does not', () => {
   const { overload, stall } = start()
   stall(3000)
-  expect(overload.pace).toBe(1)
+  expect(overload.ttlRate).toBe(1)
   for (const ms of [300, 300, 300]) stall(ms)
   vi.advanceTimersByTime(4900)
-  expect(overload.pace).toBe(1 / 4)
+  expect(overload.ttlRate).toBe(1 / 4)
   vi.advanceTimersByTime(100)
-  expect(overload.pace).toBe(1)
+  expect(overload.ttlRate).toBe(1)
 })
 
 test('a TLS handshake that has been queued for a second slows TTL expiry', () => {
   const { overload, stall, line } = start()
   line.add(() => {})
   stall(1100)
-  expect(overload.pace).toBe(1 / 4)
+  expect(overload.ttlRate).toBe(1 / 4)
 })
 
 test('TLS handshakes are throttled, but not stopped, while renewals are delayed', () => {

@@ -23,14 +23,14 @@ const VOTE = { kind: 'vote' }
 function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance | undefined)[] = []) {
   const claim = (_bytes: number, mustFitCheckpoint: boolean) =>
     mustFitCheckpoint ? allowance !== 'deletes' : space.fitsLog
-  const space = { stage: 'full', isShort: true, allowance, fitsLog: true, lacksRoomForCopy: false, claim }
+  const space = { stage: 'full', isBelowReserve: true, allowance, fitsLog: true, lacksSpaceForSnapshot: false, claim }
   const replica = {
     id: 'a',
     commitIndex: 10,
     store: { appliedIndex: 10 },
     members: { membership: { voters: ['a', 'b', 'c'] } },
     roleView: { role: 'follower' },
-    handOver: vi.fn(),
+    transferLeadership: vi.fn(),
     alarms: new Alarms(SILENT),
   }
   const memory = { stage: 'ample', ownLimitBytes: 1, setVoterLimits() {} }
@@ -49,12 +49,12 @@ function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance 
 }
 
 test.for([
-  { isShort: true, appliedIndex: 9, taken: [HEARTBEAT, VOTE] },
-  { isShort: true, appliedIndex: 10, taken: [ENTRIES, HEARTBEAT, VOTE] },
-  { isShort: false, appliedIndex: 9, taken: [ENTRIES, HEARTBEAT, VOTE] },
+  { isBelowReserve: true, appliedIndex: 9, taken: [HEARTBEAT, VOTE] },
+  { isBelowReserve: true, appliedIndex: 10, taken: [ENTRIES, HEARTBEAT, VOTE] },
+  { isBelowReserve: false, appliedIndex: 9, taken: [ENTRIES, HEARTBEAT, VOTE] },
 ])('drops new entries only if disk space is low and committed entries are still unapplied (%#)', (row) => {
   const { vitals, space, replica } = memberWith('all')
-  space.isShort = row.isShort
+  space.isBelowReserve = row.isShort
   replica.store.appliedIndex = row.appliedIndex
   expect(vitals.filterIncoming([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })
@@ -74,7 +74,10 @@ test.for([
   const { vitals, replica } = memberWith('small', others)
   replica.roleView.role = 'leader'
   vitals.exchange('c', { room: 'ample', wallMs: 0 })
-  expect([vitals.fallsBehind, replica.handOver.mock.calls.length]).toEqual([fallsBehind, Number(fallsBehind)])
+  expect([vitals.isDroppingEntries, replica.transferLeadership.mock.calls.length]).toEqual([
+    fallsBehind,
+    Number(fallsBehind),
+  ])
 })
 
 test('a member low on disk that the majority needs appends all entries, but allows only deletes to be proposed', () => {
@@ -87,13 +90,13 @@ test('a member low on disk that the majority needs appends all entries, but allo
 
 test('a member with free space refuses writes that the majority has no space for', () => {
   const { space, takes } = memberWith('all', ['small', 'deletes'])
-  space.isShort = false
+  space.isBelowReserve = false
   expect(takes().fromClients).toBe('small delete')
 })
 
 test('a member without space for a snapshot reports to its peers that it accepts only deletes', () => {
   const { vitals, space } = memberWith('all')
-  space.lacksRoomForCopy = true
+  space.lacksSpaceForSnapshot = true
   expect(vitals.exchange('b', { room: 'ample', wallMs: 0 }).allowance).toBe('deletes')
 })
 

@@ -29,7 +29,7 @@ async function start() {
   }
   const member = await LoneMember.start(directory)
   onTestFinished(() => member.kill())
-  const metrics = new Metrics({ ofProcess: false })
+  const metrics = new Metrics({ collectProcessMetrics: false })
   member.scrub.registerMetrics(metrics)
   /** Bytes that were checked, and passes that found damage. */
   const counts = async (): Promise<readonly number[]> =>
@@ -135,7 +135,7 @@ test('damage that survives three repairs raises an alarm naming the file, until 
   const log = new RecordedLog()
   const alarms = new Alarms(log)
   const scrub = new Scrub({
-    disk: { needsRepair: false, verify: async () => ({ damage, lostTo: 0 }) },
+    disk: { needsRepair: false, verify: async () => ({ damage, lostUpToIndex: 0 }) },
     driver: { repair: async () => void repairs++ },
     replica: { alarms, store: new StateMachine() },
     log,

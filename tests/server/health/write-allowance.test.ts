@@ -4,7 +4,7 @@ import type { WriteAllowance } from '../../../src/peer/vitals.ts'
 import {
   allowanceNeededBy,
   allowanceOf,
-  boundReclaimCost,
+  capReclaimCost,
   clusterAllowanceOf,
   estimateUnsaved,
   fitsCheckpoint,
@@ -38,7 +38,7 @@ test('a checkpoint still fits when only deletes are allowed, so the log can be t
 })
 
 test('the disk reserve is enough to allow all writes, regardless of the store size', () => {
-  expect(allowancesAt(100_000, boundReclaimCost(5000 * MIB, 100_000 * MIB) / MIB, [255])).toBe('all')
+  expect(allowancesAt(100_000, capReclaimCost(5000 * MIB, 100_000 * MIB) / MIB, [255])).toBe('all')
 })
 
 test.for([
@@ -67,7 +67,7 @@ test.for([
 test('the checkpoint size estimate counts the whole value for a refresh, but only the event for a delete', () => {
   const rig = new StoreRig()
   for (const key of ['/a', '/b']) rig.do(command.set(key, 'x'.repeat(MIB)))
-  rig.store.captureCheckpoint().saved()
+  rig.store.captureCheckpoint().markSaved()
   const estimateMib = () => {
     const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB)
     return [rowBytes, eventBytes, rig.store.tree.removedBytes].map((bytes) => Math.round(bytes / MIB))
@@ -82,7 +82,7 @@ test('many deletes in one directory add little more than their paths to the chec
   const rig = new StoreRig()
   const keys = Array.from({ length: 1000 }, (_, at) => `/dir/${at}`)
   for (const key of keys) rig.do(command.set(key))
-  rig.store.captureCheckpoint().saved()
+  rig.store.captureCheckpoint().markSaved()
   for (const key of keys) rig.do(command.remove(key))
   expect(estimateUnsaved(rig.store, MIB).rowBytes).toBeLessThan(20 * keys.length)
 })

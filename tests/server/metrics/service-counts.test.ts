@@ -7,7 +7,7 @@ import { DiskUsage } from '../../../src/disk/usage.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { registerMetrics } from '../../../src/server/metrics/member-metrics.ts'
-import { LISTED_SERVICES_MAX, ServiceCounts } from '../../../src/server/metrics/service-counts.ts'
+import { LISTED_SERVICES_MAX, ServiceCounter } from '../../../src/server/metrics/service-counts.ts'
 import type { MemberTls } from '../../../src/server/tls/member-tls.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -16,8 +16,8 @@ import { scratchDir } from '../../support/scratch.ts'
 const PLACE = { prefix: '/services', domain: '', exposedPort: 0 }
 const NONE = { passing: 0, warning: 0, critical: 0, draining: 0 }
 
-function countsOf({ store }: FakeMember): ServiceCounts {
-  return new ServiceCounts(new MemberCatalog(store, { spareBytes: 2 ** 20, onIncomplete: () => {} }), store.auth)
+function countsOf({ store }: FakeMember): ServiceCounter {
+  return new ServiceCounter(new MemberCatalog(store, { spareBytes: 2 ** 20, onIncomplete: () => {} }), store.auth)
 }
 
 function put(member: FakeMember, path: string, value: string): void {
@@ -88,17 +88,17 @@ test('exports version, disk, history, watcher and service metrics, even with mal
   // As a record this would be too long to be one.
   put(member, `/services/odd/${'\u0001'.repeat(20_000)}`, '10.0.0.2:80')
   put(member, '/services/odd/"\n', 'nonsense')
-  const metrics = new Metrics({ ofProcess: false })
+  const metrics = new Metrics({ collectProcessMetrics: false })
   const tls = {
-    client: { expiry: { toMs: 5000, warningMs: 4000 }, folderCas: [] },
+    client: { expiry: { toMs: 5000, warnFromMs: 4000 }, memberFolderCas: [] },
     peer: undefined,
     close: () => {},
   } as unknown as MemberTls
   const directory = await scratchDir()
   const data = new DiskUsage(directory)
   registerMetrics(metrics, {
-    ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
-    ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },
+    ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, diskUsage: data, tls },
+    ...{ space: { databaseBytesMax: 1e9, stage: 'low' }, clusterTime: { aheadMs: -3_600_000 } },
     ...{ freshness: { ageMs: 0 }, massExpiry: { totals: { overdue: 0, unconfirmed: 0, services: 0 } } },
     catalog: new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} }),
     memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },

@@ -8,8 +8,8 @@ async function round(answers: Readonly<Record<string, (boolean | Promise<boolean
   const left: string[] = []
   const hangDetector = new HangDetector({
     intervalMs: 1,
-    inUse: () => new Set(['a']),
-    all: () => Object.keys(answers),
+    urlsInUse: () => new Set(['a']),
+    allUrls: () => Object.keys(answers),
     isHealthy: async (url) => {
       probed.push(url)
       return answers[url]?.shift() ?? false

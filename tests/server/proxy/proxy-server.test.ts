@@ -36,17 +36,17 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<ProxySer
     isReadonly: false,
     peerUrls: ['http://10.0.0.1:2380'],
     failureWaitMs: 60_000,
-    refreshMs: 60_000,
-    dialMsMax: 1000,
-    writeMsMax: 5000,
-    readMsMax: 0,
-    responseMsMax: 10_000,
+    refreshIntervalMs: 60_000,
+    dialTimeoutMs: 1000,
+    writeTimeoutMs: 5000,
+    readTimeoutMs: 0,
+    responseTimeoutMs: 10_000,
     probeMs: 600_000,
-    list: async () => ({ members: [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }] }),
+    fetchMemberList: async () => ({ members: [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }] }),
     saveCluster: (urls) => remembered.push(urls),
     log: { debug: note, info: note, warn: note, error: note },
     tls: { connectOptions: () => ({ secureContext: createSecureContext(SECURE.tls) }) },
-    login: () => `Bearer ${SECURE.auth.token}`,
+    defaultAuthorization: () => `Bearer ${SECURE.auth.token}`,
     // Leaves every URL where it is.
     random: () => 0.999,
     ...options,
@@ -54,7 +54,7 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<ProxySer
   await proxy.listen([new URL('http://127.0.0.1:0')])
   onTestFinished(() => proxy.close(0))
   const url = proxy.addresses()[0]?.origin ?? ''
-  if (clientUrls.length > 0 && options.list === undefined) await endpoints(url, clientUrls.length)
+  if (clientUrls.length > 0 && options.fetchMemberList === undefined) await endpoints(url, clientUrls.length)
   return { url, proxy, remembered, lines }
 }
 
@@ -226,14 +226,14 @@ describe('failover when a member is unavailable', () => {
       for (const socket of sockets) socket.destroy()
       deaf.close()
     })
-    const { url } = await proxyFor([`http://127.0.0.1:${(deaf.address() as AddressInfo).port}`], { writeMsMax: 50 })
+    const { url } = await proxyFor([`http://127.0.0.1:${(deaf.address() as AddressInfo).port}`], { writeTimeoutMs: 50 })
     const body = Buffer.alloc(9_000_000)
     expect((await ask(`${url}/v2/keys/a`, { method: 'PUT', body })).status).toBe(502)
   })
 
   test('returns 502 after --proxy-read-timeout when the member does not respond', async () => {
     const member = await upstream(() => {})
-    const { url } = await proxyFor([member.url], { readMsMax: 100, responseMsMax: 600_000 })
+    const { url } = await proxyFor([member.url], { readTimeoutMs: 100, responseTimeoutMs: 600_000 })
     expect((await ask(`${url}/v2/keys/a`)).status).toBe(502)
   })
 })
@@ -242,12 +242,12 @@ describe('member list refresh', () => {
   test('fails requests while no members are known, then retries the lookup and saves the list', async () => {
     const member = await upstream((_request, response) => response.end('here'))
     let answers = 0
-    const list: ProxyServerOptions['list'] = async () => {
+    const list: ProxyServerOptions['fetchMemberList'] = async () => {
       answers += 1
       if (answers === 1) throw new Error('nobody there')
       return { members: [{ peerURLs: ['http://10.0.0.7:2380'], clientURLs: [member.url] }] }
     }
-    const { url, remembered } = await proxyFor([], { list })
+    const { url, remembered } = await proxyFor([], { fetchMemberList: list })
     expect((await ask(`${url}/v2/keys/a`)).text).toBe('{"message":"httpproxy: zero endpoints currently available"}')
     await endpoints(url, 1)
     expect((await ask(`${url}/v2/keys/a`)).text).toBe('here')
@@ -260,12 +260,12 @@ describe('member list refresh', () => {
       await upstream((_, r) => r.end('young')),
     ]
     const asked: string[] = []
-    const list: ProxyServerOptions['list'] = async (peerUrl) => {
+    const list: ProxyServerOptions['fetchMemberList'] = async (peerUrl) => {
       asked.push(peerUrl)
       const isFirst = asked.length === 1
       return { members: [{ peerURLs: ['http://10.0.0.2:2380'], clientURLs: [isFirst ? old.url : young.url] }] }
     }
-    const { url } = await proxyFor([], { list, refreshMs: 20 })
+    const { url } = await proxyFor([], { fetchMemberList: list, refreshIntervalMs: 20 })
     await eventually('the new member to be asked', async () => (await ask(`${url}/v2/keys/a`)).text === 'young')
     expect(asked.slice(0, 2)).toEqual(['http://10.0.0.1:2380', 'http://10.0.0.2:2380'])
   })
@@ -410,15 +410,15 @@ describe('members that loop back or hang', () => {
   test('a read fails over from a hanging member, but watches have no response timeout', async () => {
     const hangs = await upstream(() => {})
     const answers = await upstream((_, response) => response.end('here'))
-    const { url } = await proxyFor([hangs.url, answers.url], { responseMsMax: 100 })
+    const { url } = await proxyFor([hangs.url, answers.url], { responseTimeoutMs: 100 })
     expect(await ask(`${url}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
     const held: ServerResponse[] = []
     const watched = await upstream((_, response) => held.push(response))
-    const other = await proxyFor([watched.url], { responseMsMax: 100 })
+    const other = await proxyFor([watched.url], { responseTimeoutMs: 100 })
     const watches = ['v2/keys/a?wait=true', 'v1/health/service/web?index=7'].map((path) => ask(`${other.url}/${path}`))
     await eventually('both watches', () => held.length === 2)
     // A read that began later times out, so the watches have outlasted that limit.
-    const { url: later } = await proxyFor([hangs.url, answers.url], { responseMsMax: 100 })
+    const { url: later } = await proxyFor([hangs.url, answers.url], { responseTimeoutMs: 100 })
     expect(await ask(`${later}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
     for (const response of held) response.end('event')
     for (const watch of await Promise.all(watches)) expect(watch).toMatchObject({ status: 200, text: 'event' })
@@ -439,7 +439,13 @@ describe('health probes of a member that starts to hang', () => {
     // Only probes can move this proxy. The second member is not known until the first holds what it should.
     const clientURLs = [first.url]
     const list = async () => ({ members: [{ peerURLs: [], clientURLs: [...clientURLs] }] })
-    const options = { list, refreshMs: 10, probeMs: 200, responseMsMax: 600_000, failureWaitMs: 0 }
+    const options = {
+      fetchMemberList: list,
+      refreshIntervalMs: 10,
+      probeMs: 200,
+      responseTimeoutMs: 600_000,
+      failureWaitMs: 0,
+    }
     const { url, lines } = await proxyFor([], options)
     await endpoints(url, 1)
     const hang = async (requests: number): Promise<void> => {
@@ -510,7 +516,7 @@ describe("a different cluster at a member's address", () => {
     'the proxy follows a restored cluster at a configured URL without failing a %s request',
     async (method) => {
       const a = await startOfCluster('ours')
-      const { url, lines, proxy } = await proxyFor([], { list: async () => listingOf(a, [a.url]) })
+      const { url, lines, proxy } = await proxyFor([], { fetchMemberList: async () => listingOf(a, [a.url]) })
       await proxy.hasMembers
       a.clusterId = 'restored'
       expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
@@ -527,7 +533,7 @@ describe("a different cluster at a member's address", () => {
       if (peerUrl === GIVEN && a.founding !== 'ours') throw new Error('it is down')
       return listingOf(a, [a.url])
     }
-    const { url, proxy } = await proxyFor([], { list, failureWaitMs: 0 })
+    const { url, proxy } = await proxyFor([], { fetchMemberList: list, failureWaitMs: 0 })
     await proxy.hasMembers
     expect(await valueAt(url)).toBe('ours')
     restart(a, { founding: 'twin' })
@@ -543,7 +549,12 @@ describe("a different cluster at a member's address", () => {
     ]
     const list = async (peerUrl) => (peerUrl === GIVEN ? listingOf(ours, [ours.url]) : listingOf(twin, [twin.url]))
     const identity = { clusterId: 'id', founding: 'ours' }
-    const { url, proxy } = await proxyFor([], { list, peerUrls: [LEARNED], givenUrls: [GIVEN], identity })
+    const { url, proxy } = await proxyFor([], {
+      fetchMemberList: list,
+      peerUrls: [LEARNED],
+      configuredUrls: [GIVEN],
+      identity,
+    })
     await proxy.hasMembers
     expect([await valueAt(url), twin.asked]).toEqual(['ours', []])
   })
@@ -552,7 +563,7 @@ describe("a different cluster at a member's address", () => {
     const [ours, foreign] = [await startOfCluster('ours'), await startOfCluster('foreign')]
     let rounds = 0
     const list = async () => (rounds++ === 0 ? listingOf(ours, [ours.url]) : listingOf(foreign, [foreign.url]))
-    const { url } = await proxyFor([], { list, refreshMs: 10 })
+    const { url } = await proxyFor([], { fetchMemberList: list, refreshIntervalMs: 10 })
     await eventually('further rounds', () => rounds > 2)
     expect(await valueAt(url)).toBe('ours')
   })
@@ -561,7 +572,7 @@ describe("a different cluster at a member's address", () => {
 test("returns 502 instead of looping when two proxies are advertised as each other's members", async () => {
   const urls = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`]
   const list = async () => ({ identity: { clusterId: 'ours' }, members: [{ peerURLs: [], clientURLs: urls }] })
-  for (const own of urls) await (await proxyFor([], { list })).proxy.listen([new URL(own)])
+  for (const own of urls) await (await proxyFor([], { fetchMemberList: list })).proxy.listen([new URL(own)])
   expect((await ask(`${urls[0]}/v2/keys/a`)).status).toBe(502)
   const metrics = (await ask(`${urls[1]}/metrics`)).text
   expect(metrics).toContain('etcd_proxy_requests_total{method="GET"} 1\n')

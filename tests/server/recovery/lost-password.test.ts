@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { formatResetRequest, REQUEST_FILE, REQUEST_MS_MAX } from '../../../src/auth/lost-password.ts'
+import { formatResetRequest, RESET_REQUEST_FILE, RESET_REQUEST_MS_MAX } from '../../../src/auth/lost-password.ts'
 import { checkPassword } from '../../../src/auth/password.ts'
 import { RootPasswordReset } from '../../../src/server/recovery/lost-password.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
@@ -46,8 +46,8 @@ function begin(): void {
   })
 }
 
-const ask = async (text: string) => writeFile(join(directory, REQUEST_FILE), text)
-const taken = () => eventually('the file to be removed', () => !existsSync(join(directory, REQUEST_FILE)))
+const ask = async (text: string) => writeFile(join(directory, RESET_REQUEST_FILE), text)
+const taken = () => eventually('the file to be removed', () => !existsSync(join(directory, RESET_REQUEST_FILE)))
 const fits = (password: string) =>
   new Promise((done) => checkPassword(Buffer.from(password), rig.records.user('root')?.hash ?? '', done))
 
@@ -86,8 +86,8 @@ test('waits for a majority before it resets the password, and logs the wait once
 })
 
 test.each([
-  ['that nobody took on for an hour', () => formatResetRequest('old', NOW_MS - REQUEST_MS_MAX - 1)],
-  ['from the future', () => formatResetRequest('old', NOW_MS + REQUEST_MS_MAX + 1)],
+  ['that nobody took on for an hour', () => formatResetRequest('old', NOW_MS - RESET_REQUEST_MS_MAX - 1)],
+  ['from the future', () => formatResetRequest('old', NOW_MS + RESET_REQUEST_MS_MAX + 1)],
   ['that is damaged', async () => '{"hash":'],
   ['without a hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
 ])('a reset request %s is removed without changing the password', async (_, text) => {

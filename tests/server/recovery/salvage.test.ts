@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../../src/replica/start/bootstrap.ts'
 import { randomFrom } from '../../support/fence-rig.ts'
 import { damageAtRandom, fingerprint, flipIn } from '../../support/random-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -111,7 +111,7 @@ test('a damaged member of a larger cluster starts alone only if --force-new-clus
   const names = ['default', 'b'].map((name, at) => ({ name, peerUrls: [`http://127.0.0.1:${at + 1}`] }))
   const disk = await Database.open(dataDir)
   await disk.load()
-  await saveState(disk, bootstrap(names, 'default', 'test', {}))
+  await saveState(disk, bootstrapState(names, 'default', 'test', {}))
   await disk.close()
   await rm(join(dataDir, 'db', 'store', 'wal', 'SYNCED'))
   await expect(startOn(dataDir, 'use')).rejects.toThrow(/start it with --damaged-data=rejoin/)

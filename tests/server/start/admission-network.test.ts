@@ -39,8 +39,8 @@ async function seeker(peer: number, otherUrl: string) {
     return search.close()
   })
   const past = { clusterId: 'c1', memberId: OLD, members: [] }
-  const rejoin = () => enroll(disk, startFlags(config), { holds: 'lost', past }, {}, search)
-  const found = () => enroll(disk, startFlags(config), { holds: 'nothing' }, {}, search)
+  const rejoin = () => enroll(disk, startFlags(config), { contents: 'lost', formerMember: past }, {}, search)
+  const found = () => enroll(disk, startFlags(config), { contents: 'nothing' }, {}, search)
   return { log, disk, over, search, rejoin, found }
 }
 
@@ -50,7 +50,7 @@ async function removingCluster() {
   const own = { id: 0xc3, name: 'c', peerURLs: [`http://127.0.0.1:${peer}`], clientURLs: ['http://c'] }
   const wishes: unknown[] = []
   const url = await serve(({ url: path, headers }, response) => {
-    response.setHeader('x-etcd-cluster-id', 'c1').setHeader('muster-roster', JSON.stringify(identityOf('a').roster))
+    response.setHeader('x-etcd-cluster-id', 'c1').setHeader('muster-roster', JSON.stringify(identityOf('a').bindings))
     if (path === '/members') return response.end(JSON.stringify([own]))
     wishes.push(headers['muster-wish'])
     return response.writeHead(410).end(JSON.stringify({ code: 'MUSTER_PEER_REMOVED', message: 'no' }))

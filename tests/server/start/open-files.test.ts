@@ -11,7 +11,14 @@ import {
 } from '../../../src/server/start/open-files.ts'
 
 const wanted = (filesMax: number, more: Partial<FileDemand> = {}): FileDemand => ({
-  ...{ filesMax, clientConnections: 20_000, metricsConnections: 64, peerConnections: 256, peerUrls: 2, dnsFiles: 0 },
+  ...{
+    filesMax,
+    clientConnections: 20_000,
+    metricsConnections: 64,
+    peerConnections: 256,
+    peerUrlCount: 2,
+    dnsFiles: 0,
+  },
   ...more,
 })
 
@@ -28,7 +35,7 @@ describe('open file budget', () => {
   test('never exceeds a low file limit, and gives clients the largest share', () => {
     for (let filesMax = 256; filesMax < 20_704; filesMax += 13) {
       for (const peerUrls of [1, 2, 3]) {
-        const share = allocateOpenFiles(wanted(filesMax, { peerUrls }))
+        const share = allocateOpenFiles(wanted(filesMax, { peerUrlCount: peerUrls }))
         const sum =
           share.clientConnections + share.metricsConnections + share.peerConnections * peerUrls + RESERVED_FILES
         expect(sum).toBeLessThanOrEqual(filesMax)

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Replica } from '../../../src/replica/replica.ts'
 import { type ReplicaWriteResult, requestFailure } from '../../../src/replica/requests/waiters.ts'
-import { publishUntilKnown } from '../../../src/server/start/publish.ts'
+import { publishAttributes } from '../../../src/server/start/publish.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 
 beforeEach(() => {
@@ -29,7 +29,7 @@ function stub() {
 
 test('writes the name and client URLs to the member list, and retries a failed write', () => {
   const { asked, replica, answer } = stub()
-  publishUntilKnown(replica, ATTRIBUTES)
+  publishAttributes(replica, ATTRIBUTES)
   const wanted = { kind: 'putMember', id: 'a1', peerUrls: undefined, ...ATTRIBUTES }
   expect(asked).toEqual([wanted])
   answer(requestFailure('MUSTER_NO_LEADER'))
@@ -42,21 +42,21 @@ test('writes the name and client URLs to the member list, and retries a failed w
 
 test('skips the write when the member list already matches, even after a write that timed out', () => {
   const { asked, listed, replica, answer } = stub()
-  publishUntilKnown(replica, ATTRIBUTES)
+  publishAttributes(replica, ATTRIBUTES)
   answer(requestFailure('MUSTER_TIMEOUT'))
   listed.name = ATTRIBUTES.name
   listed.clientURLs = ATTRIBUTES.clientUrls
   vi.advanceTimersToNextTimer()
   expect(asked).toHaveLength(1)
-  publishUntilKnown(replica, ATTRIBUTES)
+  publishAttributes(replica, ATTRIBUTES)
   expect(asked).toHaveLength(1)
-  publishUntilKnown(replica, { ...ATTRIBUTES, clientUrls: ['http://127.0.0.1:2'] })
+  publishAttributes(replica, { ...ATTRIBUTES, clientUrls: ['http://127.0.0.1:2'] })
   expect(asked).toHaveLength(2)
 })
 
 test('does not retry after it is cancelled', () => {
   const { asked, replica, answer } = stub()
-  const publishing = publishUntilKnown(replica, ATTRIBUTES)
+  const publishing = publishAttributes(replica, ATTRIBUTES)
   publishing.cancel()
   answer(requestFailure('MUSTER_NO_LEADER'))
   expect([asked.length, vi.getTimerCount()]).toEqual([1, 0])

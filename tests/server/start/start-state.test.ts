@@ -8,7 +8,7 @@ import { type Entry, EntryKind, type MemberId, type Membership } from '../../../
 import type { StoredMemberState } from '../../../src/replica/disk.ts'
 import { encodeMemberChange } from '../../../src/replica/membership/member-entry.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
-import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
+import { bootstrapState } from '../../../src/replica/start/bootstrap.ts'
 import { joiningState } from '../../../src/replica/start/joining.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -50,7 +50,7 @@ interface Past {
 /** A disk as a member leaves it that was in a cluster of two. */
 async function diskAfter({ isRemoved = false, membership, unapplied }: Past): Promise<MemoryFiles> {
   const names = ['a', 'b'].map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${i + 1}`] }))
-  const { raft, store } = bootstrap(names, 'a', 'test', {})
+  const { raft, store } = bootstrapState(names, 'a', 'test', {})
   const self = raft.identity.memberId
   const other = raft.membership.voters.find((id) => id !== self) as MemberId
   if (isRemoved) store.apply({ index: 2, term: 1, stampMs: 0 }, { kind: 'removeMember', id: self })
@@ -136,7 +136,7 @@ test('--force-new-cluster discards an unapplied membership change that would add
 })
 
 test('--force-new-cluster fails on a member that joined but never received any data', async () => {
-  const { raft, store } = bootstrap([{ name: 'a', peerUrls: [URL_A] }], 'a', 'test', {})
+  const { raft, store } = bootstrapState([{ name: 'a', peerUrls: [URL_A] }], 'a', 'test', {})
   const newcomer = joiningState('cafe', raft.identity.memberId, store.members.list(), {})
   const disk = await diskOf(newcomer)
   await expect(start(disk, FORCE)).rejects.toMatchObject({ code: 'MUSTER_NOTHING_TO_KEEP' })

@@ -28,7 +28,7 @@ async function twoConfigs(ofFirst = {}): Promise<readonly [Config, Config]> {
 
 async function start(config: Config, home: MemberRuntimeOptions = {}): Promise<RunningMember> {
   const member = await startMember(config, LOG, { isEmbedded: true, ...home })
-  onTestFinished(() => member.stop({ handOver: false }))
+  onTestFinished(() => member.stop({ transfersLeadership: false }))
   return member
 }
 
@@ -48,11 +48,11 @@ test('a slow start reports LOADING and fails key requests with error 301, then s
   await Promise.all(before.map(({ ready }) => ready))
   const put = { method: 'PUT', body: new URLSearchParams({ value: 'v' }) }
   expect((await ask(`${url}/v2/keys/k`, put)).status).toBe(201)
-  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+  await Promise.all(before.map((member) => member.stop({ transfersLeadership: false })))
 
   // Alone it has read its data, and waits.
   const told: string[] = []
-  const member = await start(config, { longStartMs: 0, onProgress: (sentence) => told.push(sentence) })
+  const member = await start(config, { slowStartMs: 0, onProgress: (sentence) => told.push(sentence) })
   await eventually('the port', () => ask(`${url}/version`))
   expect(member.clientUrls).toEqual([])
   const waits = /^waiting until it has caught up/
@@ -93,7 +93,7 @@ test('without a majority the client port reports the reason, and the metrics por
   const [config, other] = await twoConfigs({ listenMetricsUrls: [metricsUrl] })
   const before = await Promise.all([start(config), start(other)])
   await Promise.all(before.map(({ ready }) => ready))
-  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+  await Promise.all(before.map((member) => member.stop({ transfersLeadership: false })))
   const backup = '/muster/v1/snapshot?quorum=false'
   const statuses = () =>
     Promise.all(
@@ -102,7 +102,7 @@ test('without a majority the client port reports the reason, and the metrics por
       ),
     )
 
-  const member = await start(config, { longStartMs: 0 })
+  const member = await start(config, { slowStartMs: 0 })
   await eventually('a backup at the client port', async () => (await ask(urlOf(config) + backup)).status === 200)
   expect(await eventually('the metrics port', statuses)).toEqual([200, 503, 404, 404, 404])
   // The reason needs no login, so it names no address.
@@ -120,7 +120,7 @@ test('without a majority the client port reports the reason, and the metrics por
 test('a member waiting to join reports the joining phase, and closes its port if the start is cancelled', async () => {
   const [config] = await twoConfigs()
   const cancel = new AbortController()
-  const starting = start(config, { longStartMs: 0, signal: cancel.signal })
+  const starting = start(config, { slowStartMs: 0, signal: cancel.signal })
   onTestFinished(() => cancel.abort())
   await expect
     .poll(async () => JSON.parse((await ask(`${urlOf(config)}/muster/v1/status`)).text))
@@ -134,10 +134,10 @@ test('stopping a member during a slow start closes its port', async () => {
   const [config, other] = await twoConfigs()
   const before = await Promise.all([start(config), start(other)])
   await Promise.all(before.map(({ ready }) => ready))
-  await Promise.all(before.map((member) => member.stop({ handOver: false })))
-  const member = await start(config, { longStartMs: 0 })
+  await Promise.all(before.map((member) => member.stop({ transfersLeadership: false })))
+  const member = await start(config, { slowStartMs: 0 })
   await eventually('the port', () => ask(`${urlOf(config)}/version`))
-  await member.stop({ handOver: false })
+  await member.stop({ transfersLeadership: false })
   await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
 })
 
@@ -150,7 +150,7 @@ test('a member that is stopped while it opens its ports leaves none open', async
       ...alone,
       // Looked up last when clients' ports are about to be opened.
       get listenMetricsUrls() {
-        if (member !== undefined) done(member.stop({ handOver: false }))
+        if (member !== undefined) done(member.stop({ transfersLeadership: false }))
         return []
       },
     }
@@ -163,7 +163,7 @@ test('a fast start keeps the client port closed until the member serves, so clie
   const [config, other] = await twoConfigs()
   const before = await Promise.all([start(config), start(other)])
   await Promise.all(before.map(({ ready }) => ready))
-  await Promise.all(before.map((member) => member.stop({ handOver: false })))
-  await start(config, { longStartMs: Number.POSITIVE_INFINITY })
+  await Promise.all(before.map((member) => member.stop({ transfersLeadership: false })))
+  await start(config, { slowStartMs: Number.POSITIVE_INFINITY })
   await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
 })

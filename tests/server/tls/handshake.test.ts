@@ -327,15 +327,15 @@ describe('outgoing TLS connections', () => {
       const { side } = await openRig({ ...files, allowedCn: 'member' }, { role: 'peer' })
       const socket = connectTls({ port: await serve(server), host: '127.0.0.1', ...side.connectOptions() })
       const [error] = (await once(socket, 'error')) as [Error]
-      expect(side.explain(error)).toEqual(typeof reason === 'string' ? reason : expect.stringMatching(reason))
+      expect(side.describeTlsError(error)).toEqual(typeof reason === 'string' ? reason : expect.stringMatching(reason))
     },
   )
 
   test('distinguishes a non-TLS port from an unreachable one', async () => {
     const files = await authority.writeSide(await scratchDir())
     const { side } = await openRig(files, { role: 'peer' })
-    expect(side.explain(Object.assign(new Error('no'), { code: 'ECONNREFUSED' }))).toBeUndefined()
-    expect(side.explain(Object.assign(new Error('no'), { code: 'ERR_SSL_WRONG_VERSION_NUMBER' }))).toBe(
+    expect(side.describeTlsError(Object.assign(new Error('no'), { code: 'ECONNREFUSED' }))).toBeUndefined()
+    expect(side.describeTlsError(Object.assign(new Error('no'), { code: 'ERR_SSL_WRONG_VERSION_NUMBER' }))).toBe(
       'it does not speak TLS',
     )
   })

@@ -190,7 +190,7 @@ describe('one port for http and https', () => {
   })
 
   test('applies the connection limit and the header timeout to connections that have sent nothing', async () => {
-    const limits = { connectionsMax: 1, headMsMax: 300, timeoutCheckIntervalMs: 20 }
+    const limits = { connectionsMax: 1, headersMsMax: 300, timeoutCheckIntervalMs: 20 }
     const { httpPort } = await startApi({}, { limits }, await freePort())
     const silent = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
     await once(silent.socket, 'connect')
@@ -204,10 +204,10 @@ describe('one port for http and https', () => {
   test('the main server takes the port over from the loading server, which still serves its earlier connections', async () => {
     const { certFile, keyFile } = await authority.writeSide(await scratchDir())
     const { side } = await openRig({ certFile, keyFile })
-    const loading = { phase: 'reading', rows: 0, share: 0, sentence: 'loading' } as const
+    const loading = { phase: 'reading', rows: 0, share: 0, message: 'loading' } as const
     const early = new LoadingServer({
       ...{ log, limits: {}, hostWhitelist: [], makeSecureServer: side.createServer, name: 'a', version: '2.0.0' },
-      loading: () => loading,
+      getProgress: () => loading,
     })
     onTestFinished(() => early.close())
     const port = await freePort()

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { openTls } from '../../../src/server/tls/member-tls.ts'
-import { openPeerUrls } from '../../../src/server/tls/protection.ts'
+import { unprotectedPeerUrls } from '../../../src/server/tls/security-checks.ts'
 
 function configOf(urls: string, ...words: readonly string[]): Config {
   const loaded = loadConfig(['--listen-peer-urls', urls, ...words], {})
@@ -24,7 +24,7 @@ test.each([
   ['https://10.0.0.1:2380', CHECKED, false],
   ['http://localhost:2380,http://127.0.0.2:2380', [], false],
 ])('the peer port %s with flags %j is reported as unprotected: %s', (urls, words, isOpen) => {
-  expect(openPeerUrls(configOf(urls, ...words)).length > 0).toBe(isOpen)
+  expect(unprotectedPeerUrls(configOf(urls, ...words)).length > 0).toBe(isOpen)
 })
 
 test('the warning names the unprotected peer URLs and the flag that protects them', async () => {

@@ -5,7 +5,7 @@ import { pino } from 'pino'
 import { expect, test } from 'vitest'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { start } from '../../../src/server/server.ts'
-import { checkMemberProtection, checkProxyProtection } from '../../../src/server/tls/protection.ts'
+import { checkMemberSecurity, checkProxySecurity } from '../../../src/server/tls/security-checks.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const [HTTP, HTTPS] = ['http://127.0.0.1:1', 'https://127.0.0.1:2']
@@ -57,8 +57,8 @@ test.for([
   'the startup security check for client URLs %s with flags %s gives: %s',
   ([urls, flags, ofMember, ofProxy = ofMember]) => {
     const config = configOf(urls, flags)
-    expect(verdict(checkMemberProtection, config)).toContain(ofMember)
-    expect(verdict(checkProxyProtection, config)).toContain(ofProxy)
+    expect(verdict(checkMemberSecurity, config)).toContain(ofMember)
+    expect(verdict(checkProxySecurity, config)).toContain(ofProxy)
   },
 )
 

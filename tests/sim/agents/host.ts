@@ -21,7 +21,7 @@ export class Host {
 
   /** @param isAlone It has no group, and shows what the copies would do without one. */
   constructor(world, service, name: string, isAlone = false) {
-    Object.assign(this, { world, service, name, isAlone })
+    Object.assign(this, { world, service, name, isOnlyVoter: isAlone })
     this.#start()
   }
 
@@ -100,12 +100,12 @@ export class Host {
     const { command, paths, hasCheck, share, name: group } = this.service
     const settle = `--settle ${SETTLE_MS}ms`
     const check = hasCheck ? '--check tcp://10.0.0.1:80' : ''
-    const turns = this.isAlone
+    const turns = this.isOnlyVoter
       ? ''
       : `--group ${group} --name ${name} --share ${share}% ${settle} --start-timeout 5s ${check}`
     const instance = hasCheck ? `--port 80 --host 10.0.0.1 --id ${this.name} --linger ${LINGER_MS}ms` : ''
     const env = `env ${paths.join(' --prefix ')}`
-    const run = this.isAlone ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
+    const run = this.isOnlyVoter ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
     const render = `render --confdir /conf --watch --restart ${settle}`
     return `${{ env, run, render }[command]} ${turns} -- app`.split(/ +/)
   }

@@ -49,7 +49,7 @@ const STAND_INS = {
   },
   'render/stage.ts': { stageFile },
   'cli/log.ts': { withLog },
-  'services/agent-reports.ts': { openReports: nothing },
+  'services/agent-status-interfaces.ts': { openReports: nothing },
   'programs/small-heap.ts': { keepHeapSmall: nothing },
 }
 

@@ -69,7 +69,7 @@ export class Rules {
 
   /** A death is noticed before the next turn, and not by a copy that is draining for its own. */
   exploded(host): void {
-    if (host.isAlone) return
+    if (host.isOnlyVoter) return
     this.disturbed(host)
     const { values } = host.program
     for (const value of values) this.#see(`${value} failed`)
@@ -88,13 +88,13 @@ export class Rules {
 
   /** A copy is about to follow other paths. A turn that it has taken for its present ones may still start a program. */
   rereading(host): void {
-    if (!host.isAlone && this.#isDown(host)) this.#see(`${host.agent.name} leaves a release that is down`)
+    if (!host.isOnlyVoter && this.#isDown(host)) this.#see(`${host.agent.name} leaves a release that is down`)
   }
 
   starting(host, { values }): void {
     const had = this.#had.get(host) ?? new Set()
     this.#had.set(host, new Set([...had, ...values]))
-    if (host.isAlone) return
+    if (host.isOnlyVoter) return
     const ledger = this.#ledgerOf(host)
     for (const value of values) {
       const tried = `${value} tried in ${host.service.name}`
@@ -121,7 +121,8 @@ export class Rules {
   /** A copy without a group survives a file that kills its program, if that had worked before. */
   ended(host): void {
     const { agent, program } = host
-    if (host.isAlone || agent.isStopping || host.service.command !== 'render' || agent.workedWith === undefined) return
+    if (host.isOnlyVoter || agent.isStopping || host.service.command !== 'render' || agent.workedWith === undefined)
+      return
     const hasOtherReason =
       host.isSick ||
       this.#isRecent(`fault in ${host.service.name}`) ||
@@ -146,7 +147,7 @@ export class Rules {
         this.#see('broken file')
       this.#noteIfDown(host)
     }
-    const alone = hosts.find(({ isAlone }) => isAlone)
+    const alone = hosts.find(({ isOnlyVoter: isAlone }) => isAlone)
     const peers = copies.filter(({ service, isSick }) => service === alone.service && !isSick)
     const isFair = peers.length > 0 && !['network', 'broken file'].some((what) => this.#isRecent(what, NEWS_MS))
     const isWorse =

@@ -1,16 +1,16 @@
 /** The real state machine behind the real API handlers. Raft is left out, because the cluster simulator tests it. */
-import { SILENT } from '../../../src/agents/log.ts'
+import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Permit } from '../../../src/http/access/permit.ts'
 import { RouteCall } from '../../../src/http/changes/call.ts'
 import { EventStreams } from '../../../src/http/changes/event-streams.ts'
 import { serveHistory } from '../../../src/http/changes/history.ts'
-import { HistoryReader } from '../../../src/http/changes/history-reader.ts'
+import { HistorySearcher } from '../../../src/http/changes/history-searcher.ts'
 import { serveRenewal } from '../../../src/http/changes/renew.ts'
 import { serveRevert } from '../../../src/http/changes/revert.ts'
 import { serveTransaction } from '../../../src/http/changes/transaction.ts'
 import { KeysHandler } from '../../../src/http/keys/handler.ts'
 import { KeyApiError, unauthorizedError } from '../../../src/http/keys/key-api-error.ts'
-import { errorPairs, sendResponse } from '../../../src/http/keys/responses.ts'
+import { errorHeaders, sendResponse } from '../../../src/http/keys/responses.ts'
 import { TimeSlicer } from '../../../src/http/keys/time-slicer.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { RequestMeter } from '../../../src/platform/metrics.ts'
@@ -34,19 +34,19 @@ export class SimStore extends FakeMember {
     limits: { ...HTTP_LIMITS, valueBytesMax: VALUE_BYTES_MAX },
     createLimit: () => UNLIMITED,
     inFlight: UNLIMITED,
-    slices: new TimeSlicer(1),
+    slicer: new TimeSlicer(1),
     meter: new RequestMeter(),
-    large: { release() {} },
+    largeWrites: { release() {} },
     guard: { streams: { track: () => () => true } },
   }
   readonly #keys = new KeysHandler(this.#context)
   readonly #streams = new EventStreams(this.#context)
   #clockAheadMs = this.elapsedMs
   readonly #massExpiry = new MassExpiryMonitor({
-    ...{ holdMs: 900_000, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0, wasConfirmed: true } },
+    ...{ holdMs: 900_000, log: SILENT_LOG, clock: { wallMs: Date.now }, freshness: { ageMs: 0, wasConfirmed: true } },
     leasesMax: Number.POSITIVE_INFINITY,
     replica: {
-      ...{ store: this.store, alarms: new Alarms(SILENT), roleView: { role: 'leader' } },
+      ...{ store: this.store, alarms: new Alarms(SILENT_LOG), roleView: { role: 'leader' } },
       clockNowMs: () => this.clockNowMs(),
       write: (command, done) => done(this.apply(command)),
     },
@@ -109,7 +109,7 @@ export class SimStore extends FakeMember {
     // Nobody's rights change during a day.
     const permit = new Permit({ consensus: this, refresh: (caller) => caller }, { author: name, may })
     const answer = (status, text) =>
-      sendResponse(response, { status, pairs: errorPairs(this, this.storeIndex), body: text })
+      sendResponse(response, { status, headers: errorHeaders(this, this.storeIndex), body: text })
     try {
       if (path.startsWith('/v2/keys')) {
         const key = decodeURIComponent(path.slice('/v2/keys'.length))
@@ -140,7 +140,7 @@ export class SimStore extends FakeMember {
     const query = Object.fromEntries(
       [...params].map(([name, text]) => [name, name === 'key' ? text : JSON.parse(text)]),
     )
-    const past = new HistoryReader(this, UNLIMITED, call.permit)
+    const past = new HistorySearcher(this, UNLIMITED, call.permit)
     if (path === '/muster/v1/txn') return serveTransaction(call, body)
     if (path === '/muster/v1/renew') return serveRenewal(call, body)
     if (path === '/muster/v1/revert') return serveRevert(call, body, past)

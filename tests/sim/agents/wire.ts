@@ -41,7 +41,7 @@ export class SimWire {
     try {
       return await promise
     } finally {
-      if (ask.waits !== true) signal?.removeEventListener('abort', abort)
+      if (ask.isWatch !== true) signal?.removeEventListener('abort', abort)
     }
   }
 }

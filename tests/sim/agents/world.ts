@@ -17,7 +17,7 @@ export class World extends Day {
   services = []
 
   get copies(): Host[] {
-    return this.hosts.filter(({ isRetired, isAlone }) => !isRetired && !isAlone)
+    return this.hosts.filter(({ isRetired, isOnlyVoter: isAlone }) => !isRetired && !isAlone)
   }
 
   newValue(key: string, effect = 'works'): string {

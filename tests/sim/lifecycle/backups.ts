@@ -2,7 +2,7 @@
 import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import type { InitialMember } from '../../../src/replica/start/bootstrap.ts'
-import { receiveState, sendState } from '../../../src/store/saving/snapshot.ts'
+import { encodeSnapshot, receiveSnapshot } from '../../../src/store/saving/snapshot.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { keysIn } from '../checkers/surviving-copy.ts'
@@ -17,7 +17,7 @@ export interface Backup {
 export async function takeBackup(machine: Machine, digest: string): Promise<Backup> {
   const disk = await new MemoryFiles().copyFrom(machine.disk.files).open()
   const store = (await disk.load())?.store ?? new StateMachine()
-  return { chunks: await Array.fromAsync(sendState(store.captureImage(), disk, async () => {})), digest }
+  return { chunks: await Array.fromAsync(encodeSnapshot(store.captureImage(), disk, async () => {})), digest }
 }
 
 /** Replaces the disk of `machine`. Returns the keys of the backup. */
@@ -31,9 +31,9 @@ export async function restoreBackup(
   const disk = await machine.disk.offline()
   await disk.load()
   const staging = disk.stage(false)
-  const store = await receiveState(streamOf(backup.chunks), staging)
+  const store = await receiveSnapshot(streamOf(backup.chunks), staging)
   const options = { members, name: machine.name, token: 'sim', indexAhead }
-  const raft = restoredState({ store, head: { clockMs: 0 }, fileDigest: backup.digest }, options)
+  const raft = restoredState({ store, header: { clockMs: 0 }, fileDigest: backup.digest }, options)
   await saveState(disk, { raft, store }, { isRestored: true }, staging)
   await disk.close()
   return keysIn(store)

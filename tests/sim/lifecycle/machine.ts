@@ -14,7 +14,7 @@ import { saveState } from '../../../src/replica/saving/save-state.ts'
 import {
   type ForceFlags,
   forcedClusterMetadata,
-  isForced,
+  isNewClusterForced,
   toSingleMemberCluster,
 } from '../../../src/replica/start/force-new-cluster.ts'
 import type { StartState } from '../../../src/server/start/start-state.ts'
@@ -117,30 +117,36 @@ export class Machine {
     let hadData = past !== undefined
     if (this.isDamaged) {
       if (!flags.mayRejoin) return 'its data are damaged'
-      const damaged = { holds: 'damaged', past } as const
+      const damaged = { contents: 'damaged', formerMember: past } as const
       const found = await runJoinLoop(
         joiningMemberOf(flags, damaged),
         { disk: ports.randomId() },
         async () => {},
         ports,
       )
-      if (found.kind === 'refuse') return found.code
+      if (found.kind === 'rejected') return found.code
       this.isDamaged = false
       hadData = true
     }
     const disk = await this.disk.open(process)
-    const options = { history: this.#site.settings.history, historyReader: disk, nextPass: process.next }
+    const options = { history: this.#site.settings.history, historyReader: disk, nextPass: process.nextPass }
     const state = await disk.load(options)
     if (state === undefined) {
       if (hadData && !flags.mayRejoin) return 'its data are lost'
-      const found = await enroll(disk, flags, hadData ? { holds: 'lost', past } : { holds: 'nothing' }, options, ports)
-      return found.kind === 'refuse' ? found.code : { ...found, disk }
+      const found = await enroll(
+        disk,
+        flags,
+        hadData ? { contents: 'lost', formerMember: past } : { contents: 'nothing' },
+        options,
+        ports,
+      )
+      return found.kind === 'rejected' ? found.code : { ...found, disk }
     }
     const { raft, store } = state
     if (!process.isOver) this.copy.found(this.name, store)
     const { memberId } = raft.identity
     if (store.members.isRemoved(memberId) && !isMember(raft.membership, memberId)) return 'it was removed'
-    if (isForced(this.force, raft.identity.clusterId, disk.metadata)) {
+    if (isNewClusterForced(this.force, raft.identity.clusterId, disk.metadata)) {
       const alone = toSingleMemberCluster(raft, store, flags.peerUrls, this.#site.timeline.nowMs)
       const facts = forcedClusterMetadata(this.force, memberId, ports.randomId)
       await saveState(disk, { raft: alone, store }, facts)
@@ -148,8 +154,8 @@ export class Machine {
     }
     const { roster } = disk.metadata
     if (roster !== undefined) return { raft, store, disk, roster }
-    const found = await enroll(disk, flags, { holds: 'backup', restored: { raft, store } }, options, ports)
-    return found.kind === 'refuse' ? found.code : { ...found, disk }
+    const found = await enroll(disk, flags, { contents: 'backup', restored: { raft, store } }, options, ports)
+    return found.kind === 'rejected' ? found.code : { ...found, disk }
   }
 
   #ports(process: SimProcess): JoinLoopPorts {
@@ -166,9 +172,9 @@ export class Machine {
     }
     return {
       probe: (urls) => Promise.all(urls.map(lookAt)),
-      request: async ({ url, joinRequest }) => {
+      sendJoinRequest: async ({ url, joinRequest }) => {
         await pause(site.delayMs())
-        const lost: JoinResponse = { kind: 'notNow', reason: `no answer from ${url}` }
+        const lost: JoinResponse = { kind: 'retryLater', reason: `no answer from ${url}` }
         const giving = site.reach(this, url)?.running?.giveSeat(joinRequest) ?? lost
         const answer = await Promise.race([giving, pause(REQUEST_MS_MAX).then(() => lost)])
         await pause(site.delayMs())
@@ -177,7 +183,7 @@ export class Machine {
       publishStatus: async (applicant) => {
         if (!process.isOver) this.#applicant = applicant
       },
-      pause: (ms) => pause(ms * TIME_SCALE),
+      sleep: (ms) => pause(ms * TIME_SCALE),
       randomId: () => site.randomId(),
       log: site.logOf(this.name),
     }

@@ -65,13 +65,13 @@ export class Running {
     const { site, machine, process, flags, state, life } = parts
     const { identity } = state.raft
     const log = site.logOf(machine.name)
-    const storeOptions = { history: site.settings.history, nextPass: process.next }
+    const storeOptions = { history: site.settings.history, nextPass: process.nextPass }
     const { disk } = state
     const driver = new Driver({ disk, tickMs: TICK_MS, storeOptions, onFatal: site.fail, loop: process })
     this.#driver = driver
     this.clusterId = identity.clusterId
     this.replica = new Replica({
-      ...{ restored: state.raft, store: state.store, roster: state.roster, log },
+      ...{ restored: state.raft, store: state.store, bindings: state.roster, log },
       settings: replicaSettings(site.settings, identity.memberId, site.random.float),
       transport: {
         send: (messages) => this.#send(messages),
@@ -84,7 +84,7 @@ export class Running {
       firstSeq: life * SEQS_PER_LIFE + 1,
       wake: driver.wake,
       scheduleCommitBroadcast: driver.scheduleCommitBroadcast,
-      rolledBack: (id) => id === identity.memberId && process.next(() => machine.lose('damage')),
+      onRolledBack: (id) => id === identity.memberId && process.nextPass(() => machine.lose('damage')),
     })
     this.#greetings = new Handshakes(identity, configOf(flags), () => this.replica)
     this.#greetings.start(log)
@@ -105,11 +105,11 @@ export class Running {
 
   listing(): ClusterListing {
     const members = this.replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) }))
-    return { clusterId: this.clusterId, members, roster: this.replica.members.bindings.data }
+    return { clusterId: this.clusterId, members, bindings: this.replica.members.bindings.data }
   }
 
   async giveSeat(wish: JoinRequest): Promise<JoinResponse> {
-    if (wish.clusterId !== this.clusterId) return { kind: 'notNow', reason: 'another cluster' }
+    if (wish.clusterId !== this.clusterId) return { kind: 'retryLater', reason: 'another cluster' }
     const { site, machine } = this.#parts
     const isConnected = (id: MemberId): boolean => this.#stream(id) !== undefined
     return handleJoinRequest({ replica: this.replica, isConnected, log: site.logOf(machine.name) }, wish)
@@ -159,8 +159,8 @@ export class Running {
       const to = site.reach(machine, url)?.running
       if (to === undefined || !this.#greet(to, id)) continue
       this.#streams.set(id, { to, freeAtMs: 0 })
-      this.replica.members.reachedAt(id, url)
-      this.replica.connected()
+      this.replica.members.markReached(id, url)
+      this.replica.onConnected()
       return
     }
   }
@@ -168,9 +168,9 @@ export class Running {
   /** Whether `other` accepts our handshake for `id`. */
   #greet(other: Running, id: MemberId): boolean {
     const { store, members } = other.replica
-    const { identity, objectionTo, greeted } = other.#greetings
+    const { identity, checkBindings, onHandshake } = other.#greetings
     const membership: HandshakeMembership = {
-      ...{ checkBindings: objectionTo, onHandshake: greeted },
+      ...{ checkBindings, onHandshake },
       isMember: (one) => members.receivesLog(one),
       isRemoved: (one) => store.members.isRemoved(one) && !members.receivesLog(one),
     }
@@ -204,7 +204,7 @@ export class Running {
       const stream = this.#stream(id)
       if (stream === undefined) {
         const unsent = frame.filter((message) => message.kind === 'propose')
-        process.next(() => this.replica.unreachable(id, unsent))
+        process.nextPass(() => this.replica.onUnreachable(id, unsent))
         continue
       }
       stream.freeAtMs = Math.max(stream.freeAtMs, timeline.nowMs + site.delayMs())
@@ -222,9 +222,10 @@ export class Running {
     const to = this.#stream(id)?.to
     const isAccepted = outgoing !== undefined && to !== undefined && this.#greet(to, id)
     // The receiver may end while it stages.
-    const isStaged = isAccepted && (await Promise.race([to.#driver.stage(outgoing.offer, outgoing.chunks), pause(200)]))
+    const isStaged =
+      isAccepted && (await Promise.race([to.#driver.stageSnapshot(outgoing.message, outgoing.chunks), pause(200)]))
     await pause(site.delayMs())
-    this.replica.snapshotSent(id, isStaged)
+    this.replica.onSnapshotSent(id, isStaged)
   }
 }
 

@@ -75,7 +75,7 @@ export class Site {
     this.#failure ??= error
   }
 
-  /** Lets time pass until `holds`, at most `msMax`. Returns whether it does. */
+  /** Lets time pass until `holds`, at most `timeoutMs`. Returns whether it does. */
   async until(holds: () => boolean, msMax: number): Promise<boolean> {
     const toMs = this.timeline.nowMs + msMax
     for (;;) {

@@ -27,7 +27,7 @@ describe('the atIndex callback', () => {
   test('runs after the entry at that index is applied and before the next one', () => {
     const rig = treeOf(['/a'])
     const seen: unknown[] = []
-    rig.store.atIndex(3, (isExact) => seen.push(isExact, rig.store.appliedIndex, rig.store.digest()))
+    rig.store.waitForIndex(3, (isExact) => seen.push(isExact, rig.store.appliedIndex, rig.store.digest()))
     rig.do(command.set('/b'))
     expect(seen).toEqual([])
     rig.do(command.set('/c'))
@@ -39,16 +39,16 @@ describe('the atIndex callback', () => {
   test('runs immediately for the current index (exact) or a past index (not exact)', () => {
     const rig = treeOf(['/a', '/b'])
     const seen: boolean[] = []
-    rig.store.atIndex(2, (isExact) => seen.push(isExact))
-    rig.store.atIndex(1, (isExact) => seen.push(isExact))
+    rig.store.waitForIndex(2, (isExact) => seen.push(isExact))
+    rig.store.waitForIndex(1, (isExact) => seen.push(isExact))
     expect(seen).toEqual([true, false])
   })
 
   test('can be cancelled, and is replaced by a later registration', () => {
     const rig = treeOf(['/a'])
     const seen: string[] = []
-    rig.store.atIndex(2, (isExact) => seen.push(`first ${isExact}`))
-    const forget = rig.store.atIndex(3, (isExact) => seen.push(`second ${isExact}`))
+    rig.store.waitForIndex(2, (isExact) => seen.push(`first ${isExact}`))
+    const forget = rig.store.waitForIndex(3, (isExact) => seen.push(`second ${isExact}`))
     forget()
     rig.do(command.set('/b'))
     rig.do(command.set('/c'))
@@ -61,7 +61,7 @@ describe('the atIndex callback', () => {
   ])('runs when a snapshot at index 2 is installed: for index %i, exact is %s', (index, isMet) => {
     const follower = new StateMachine()
     const seen: boolean[] = []
-    follower.atIndex(index, (isExact) => seen.push(isExact))
+    follower.waitForIndex(index, (isExact) => seen.push(isExact))
     const source = new StateMachine()
     const rig = new StoreRig(undefined, source)
     rig.do(command.set('/a'))

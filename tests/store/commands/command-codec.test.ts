@@ -8,7 +8,7 @@ import { ADVANCED_INDEX_MAX } from '../../../src/api.ts'
 import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
-import { COMMANDS, isFenced } from '../../../src/store/commands/command-table.ts'
+import { COMMANDS, usesFence } from '../../../src/store/commands/command-table.ts'
 import { msgpackEncoding } from '../../../src/store/commands/encodings.ts'
 import { FeatureLevel } from '../../../src/store/commands/feature-level.ts'
 import { cases } from '../../support/search.ts'
@@ -78,7 +78,7 @@ test('an auth fence survives encoding, with or without authorship', () => {
   const fence = fc.record({ authIndex: fc.maxSafeNat(), keysJson: value })
   const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
   fc.assert(
-    fc.property(anyCommand.filter(isFenced), fence, by, (plain, fence, by) => {
+    fc.property(anyCommand.filter(usesFence), fence, by, (plain, fence, by) => {
       const fenced =
         plain.kind === 'renew' ? { renewals: plain.renewals.map((each) => ({ ...each, fence })) } : { fence }
       const command = { ...plain, ...fenced, by }

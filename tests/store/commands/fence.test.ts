@@ -60,6 +60,9 @@ test('a renewal rejected by its auth fence does not affect the other renewals in
     { paths: ['/a'], ttl: ttl(9), fence },
     { paths: ['/b'], ttl: ttl(9), fence: { ...fence, keysJson: '[]' } },
   ]
-  expect(apply({ kind: 'renew', renewals })).toMatchObject({ fenced: new Set([0]), found: [undefined, { key: '/b' }] })
+  expect(apply({ kind: 'renew', renewals })).toMatchObject({
+    rejectedRenewals: new Set([0]),
+    found: [undefined, { key: '/b' }],
+  })
   expect(['/a', '/b'].map((key) => store.tree.find(key).deadlineMs)).toEqual([1, 9])
 })

@@ -26,7 +26,7 @@ describe('the event count limit', () => {
       const rig = rigWith({ eventsMax: 1000 })
       for (let at = 1; at <= 2500; at += 1) {
         rig.do(command.set(`/k${at % 10}`, 'v'))
-        if (at % turn === 0) rig.store.captureCheckpoint().saved()
+        if (at % turn === 0) rig.store.captureCheckpoint().markSaved()
         expect(oldest(rig)).toBe(Math.max(1, at - 999))
       }
     }
@@ -75,7 +75,7 @@ describe('the history byte limit', () => {
   test('the newest block stays however large it is', () => {
     const rig = rigWith({ eventsBytesMax: 10 })
     rig.do(command.set('/k', 'v'.repeat(1000)))
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect(oldest(rig)).toBe(1)
   })
 
@@ -93,11 +93,11 @@ describe('the in-memory history', () => {
   test('is bounded by count and by bytes once the events are on disk', () => {
     const rig = rigWith({ memoryEventsMax: 50, memoryBytesMax: 20_000 })
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/a${at}`, 'v'))
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect(rig.store.history.memoryLength).toBe(50)
     expect(rig.store.history.memoryFrom).toBe(451)
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/b${at}`, 'v'.repeat(2000)))
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect(rig.store.history.memoryLength).toBeLessThanOrEqual(8)
     expect(rig.store.history.memoryLength).toBeGreaterThanOrEqual(7)
     expect(rig.store.history.length).toBe(1000)
@@ -109,9 +109,9 @@ describe('the in-memory history', () => {
     const cut = rig.store.captureCheckpoint()
     for (let at = 0; at < 30; at += 1) rig.do(command.set('/k', 'v'))
     expect(rig.store.history.memoryLength).toBe(130)
-    cut.saved()
+    cut.markSaved()
     expect(rig.store.history.memoryLength).toBe(30)
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect(rig.store.history.memoryLength).toBe(10)
   })
 })

@@ -18,7 +18,7 @@ import {
   STATE_METADATA_KEY,
 } from '../../../src/store/saving/rows.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
-import { takeListing } from '../../../src/store/tree/listing.ts'
+import { captureListing } from '../../../src/store/tree/listing.ts'
 import { makeFile, type Node } from '../../../src/store/tree/node.ts'
 import { loneState } from '../../support/saved-store.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -42,12 +42,12 @@ function rebuild(rows: readonly Row[], bounds?: PackingBounds): StateMachine {
 /** What has changed since the last cut, with the marks. */
 function cutRows(store: StateMachine): Row[] {
   const writer = new ByteWriter()
-  const { marks, changes } = store.captureCheckpoint()
+  const { stateMeta, changes } = store.captureCheckpoint()
   const rows = Array.from(changes, ([path, node]): Row => {
     const key = nodeKey(writer, path)
     return node === undefined ? { type: 'del', key } : { type: 'put', key, value: encodeNode(writer, node) }
   })
-  return [...rows, { type: 'put', key: STATE_METADATA_KEY, value: encodeStateMetadata(writer, marks) }]
+  return [...rows, { type: 'put', key: STATE_METADATA_KEY, value: encodeStateMetadata(writer, stateMeta) }]
 }
 
 function rowsOf(names: readonly string[]): Row[] {
@@ -85,7 +85,7 @@ test('a store with packed files behaves like an unpacked one under random comman
             const outcome = step.kind === 'command' ? rig.apply(step.command) : undefined
             if (look === 0) tree.unpack(1)
             const node = tree.find(path)
-            const listed = look === 1 && node?.dir ? takeListing(node, { recursive: false }).nodes : []
+            const listed = look === 1 && node?.dir ? captureListing(node, { recursive: false }).nodes : []
             return [outcome, node?.value, node?.children?.size, listed.map(({ key }) => key).sort()]
           })
           expect(seen).toEqual(expected)

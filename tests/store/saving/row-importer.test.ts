@@ -13,11 +13,11 @@ import {
 import type { Node } from '../../../src/store/tree/node.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
-function rowsOf({ store }: StoreRig): { readonly marks: StateRow; readonly nodes: StateRow[] } {
+function rowsOf({ store }: StoreRig): { readonly stateMeta: StateRow; readonly nodes: StateRow[] } {
   const writer = new ByteWriter()
-  const { marks, nodes } = store.captureImage()
+  const { stateMeta, nodes } = store.captureImage()
   return {
-    marks: [STATE_METADATA_KEY, encodeStateMetadata(writer, marks)],
+    stateMeta: [STATE_METADATA_KEY, encodeStateMetadata(writer, stateMeta)],
     nodes: Array.from(nodes, ([path, node]) => [nodeKey(writer, path), encodeNode(writer, node as Node)]),
   }
 }
@@ -38,7 +38,7 @@ test('the store receives every row, and the disk every row except the state meta
   expect(batches).toEqual([[past, ...nodes]])
   expect([store.digest(), store.history.inMemory(), bytes]).toEqual([rig.store.digest(), events, rig.store.tree.bytes])
   expect(store.captureCheckpoint()).toMatchObject({
-    marks: rig.store.marks,
+    stateMeta: rig.store.stateMeta,
     checksum: rig.store.tree.checksum.data,
     blocks: [],
   })

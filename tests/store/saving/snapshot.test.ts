@@ -1,7 +1,7 @@
 /** Tests that snapshots are sent in bounded chunks, and that nothing of a corrupt snapshot is kept. */
 import { describe, expect, test } from 'vitest'
 import { StoreError } from '../../../src/store/errors.ts'
-import { CHUNK_BYTES_MAX, receiveState, sendState } from '../../../src/store/saving/snapshot.ts'
+import { CHUNK_BYTES_MAX, encodeSnapshot, receiveSnapshot } from '../../../src/store/saving/snapshot.ts'
 import { chunksOf, received, SavedStore } from '../../support/saved-store.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 import { limits } from '../../support/watch-rig.ts'
@@ -38,14 +38,14 @@ describe('sending a snapshot', () => {
     const chunks = chunksOf(rig.store)
     rig.do(command.set('/k/1/1', 'new'))
     rig.do(command.remove('/k', { recursive: true }))
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect((await received(chunks)).digest()).toBe(digest)
   })
 
   test('yields to the event loop between chunks', async () => {
     const { rig, chunks } = await source(some)
     let pauses = 0
-    await received(sendState(rig.store.captureImage(), new SavedStore(), async () => void pauses++))
+    await received(encodeSnapshot(rig.store.captureImage(), new SavedStore(), async () => void pauses++))
     expect(pauses).toBeGreaterThan(chunks.length / 3)
   })
 
@@ -53,7 +53,7 @@ describe('sending a snapshot', () => {
     const rig = new StoreRig()
     rig.apply({ kind: 'skipIndex', to: 5 })
     rig.do(command.set('/k', 'v'))
-    const gone = { read: async () => ({ lostTo: 100 }) }
+    const gone = { read: async () => ({ lostUpToIndex: 100 }) }
     const store = await received(chunksOf(rig.store, gone))
     expect([store.digest(), store.history.length]).toEqual([rig.store.digest(), 1])
   })
@@ -63,7 +63,7 @@ describe('sending a snapshot', () => {
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(command.set('/k', String(at)))
     await disk.save(rig.store)
-    const damaged = { read: async (from: number) => (from <= 10 ? { lostTo: 10 } : disk.read(from)) }
+    const damaged = { read: async (from: number) => (from <= 10 ? { lostUpToIndex: 10 } : disk.read(from)) }
     await expect(received(chunksOf(rig.store, damaged))).rejects.toMatchObject({
       code: 'MUSTER_SNAPSHOT_BROKEN',
       cause: { code: 'MUSTER_DATA_DAMAGED' },
@@ -80,7 +80,7 @@ describe('staging a snapshot', () => {
     })
     const disk = new SavedStore()
     const store = await disk.receive(inPieces(Buffer.concat(chunks), size))
-    expect([store.digest(), store.marks, disk.nodeCount]).toEqual([rig.store.digest(), rig.store.marks, 40])
+    expect([store.digest(), store.stateMeta, disk.nodeCount]).toEqual([rig.store.digest(), rig.store.stateMeta, 40])
   })
 
   test('works for an empty state', async () => {
@@ -151,7 +151,7 @@ describe('receiving a broken snapshot stream', () => {
   test('reports a disk failure as MUSTER_DISK_FAILED, not as a broken snapshot', async () => {
     const { chunks } = await source(some)
     const full = { add: () => Promise.reject(new StoreError('MUSTER_DISK_FAILED', 'no space')) }
-    await expect(receiveState(inPieces(Buffer.concat(chunks), 1e6), full)).rejects.toMatchObject({
+    await expect(receiveSnapshot(inPieces(Buffer.concat(chunks), 1e6), full)).rejects.toMatchObject({
       code: 'MUSTER_DISK_FAILED',
     })
   })

@@ -53,12 +53,12 @@ test('an incremental checkpoint has only the changes since the last one, and a f
 test("a checkpoint's metadata and tree checksum are not affected by later writes", () => {
   const rig = new StoreRig()
   rig.do(set('/a'))
-  const { marks, checksum } = rig.store.captureCheckpoint()
-  const before = structuredClone({ marks, checksum })
+  const { stateMeta, checksum } = rig.store.captureCheckpoint()
+  const before = structuredClone({ marks: stateMeta, checksum })
   rig.do(set('/b'))
   rig.store.countGet(true)
-  expect({ marks, checksum }).toEqual(before)
-  expect([marks.storeIndex, marks.counters.setsSuccess, checksum.count]).toEqual([1, 1, 1])
+  expect({ marks: stateMeta, checksum }).toEqual(before)
+  expect([stateMeta.storeIndex, stateMeta.counters.setsSuccess, checksum.count]).toEqual([1, 1, 1])
 })
 
 test('each captured event records the index of the log entry that produced it', () => {

@@ -74,8 +74,8 @@ test('an auth change creates no event, changes no counter and wakes no watcher',
       woken += 1
       return true
     },
-    closed: () => {},
-    ready: () => {},
+    onClosed: () => {},
+    whenReady: () => {},
   })
   rig.apply(change(0, user('a', 'A'), { key: 'enabled', value: 'true' }))
   const { watchers: _, ...counters } = rig.store.stats

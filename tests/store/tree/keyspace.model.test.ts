@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Event } from '../../../src/store/events/event.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
-import { type DirectoryListing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
+import { captureListing, type DirectoryListing, sortListing } from '../../../src/store/tree/listing.ts'
 import { type Node, viewNode } from '../../../src/store/tree/node.ts'
 import { NaiveStore } from '../../support/naive-store.ts'
 import { cases } from '../../support/search.ts'
@@ -41,7 +41,7 @@ function eventsOf(store: StateMachine): Event[] {
 function shown(listing: DirectoryListing): string[] {
   return listing.nodes.flatMap((node) => [
     node.key,
-    ...shown(listing.below?.get(node) ?? { nodes: [], below: undefined }),
+    ...shown(listing.subdirectories?.get(node) ?? { nodes: [], subdirectories: undefined }),
   ])
 }
 
@@ -61,7 +61,7 @@ function expectSame(rig: StoreRig, naive: NaiveStore): void {
   expect(eventsOf(rig.store)).toEqual(naive.events.map(({ event }) => event))
   for (const directory of [root, ...everyNode(root)].filter((node) => node.dir)) {
     for (const recursive of [false, true]) {
-      const listing = takeListing(directory, { recursive })
+      const listing = captureListing(directory, { recursive })
       for (const _ of sortListing(listing));
       const byLevel = (a: string, b: string): number => (`${a}/` < `${b}/` ? -1 : 1)
       expect(shown(listing).sort(byLevel)).toEqual(naiveListing(naive, directory.key, recursive).sort(byLevel))

@@ -285,7 +285,7 @@ describe('time to live', () => {
       stream: true,
       since: 0,
       deliver: (event) => seen.push(`${event.action} ${event.node.key} ${event.index} ${event.prevNode?.value}`) > 0,
-      closed: () => {},
+      onClosed: () => {},
     })
     rig.expireAt(20)
     expect(seen).toEqual(['expire /c 5 v', 'expire /a 6 v', 'expire /b 7 v'])
@@ -308,10 +308,10 @@ describe('time to live', () => {
     for (let at = 0; at < 2500; at += 1) rig.do(command.set(`/d/${at}`, 'v', { ttl: ttl(1000) }))
     rig.do(command.set('/live', 'v', { ttl: ttl(2000) }))
     rig.do(command.remove('/d', { recursive: true }))
-    const { due } = rig.store.tree
+    const { expiryHeap } = rig.store.tree
     rig.expireAt(999)
-    expect(due.size).toBe(2501)
-    const left = [1, 2, 3].map(() => [rig.store.nextDeadlineMs(), due.size])
+    expect(expiryHeap.size).toBe(2501)
+    const left = [1, 2, 3].map(() => [rig.store.nextDeadlineMs(), expiryHeap.size])
     expect(left).toEqual([
       [undefined, 1501],
       [undefined, 501],
@@ -366,7 +366,7 @@ describe('refresh', () => {
       stream: true,
       since: 0,
       deliver: (event) => seen.push(event.index) > 0,
-      closed: () => {},
+      onClosed: () => {},
     })
     const refresh = { refresh: true, ttl: ttl(2000) }
     expect(rig.do(command.set('/file', '', refresh)).node).toMatchObject({ value: 'B', createdIndex: 7, ttlSeconds: 2 })

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compareUtf8, type DirectoryListing, sortListing, takeListing } from '../../../src/store/tree/listing.ts'
+import { captureListing, compareUtf8, type DirectoryListing, sortListing } from '../../../src/store/tree/listing.ts'
 import type { Node } from '../../../src/store/tree/node.ts'
 import { cases } from '../../support/search.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
@@ -22,7 +22,7 @@ function directory(rig: StoreRig, path: string): Node {
 
 function keysOf(listing: DirectoryListing): string[] {
   return listing.nodes.flatMap((node) => {
-    const below = listing.below?.get(node)
+    const below = listing.subdirectories?.get(node)
     return [node.key, ...(below === undefined ? [] : keysOf(below))]
   })
 }
@@ -34,36 +34,40 @@ function sorted(listing: DirectoryListing): string[] {
 
 test('hidden children are left out at every level', () => {
   const rig = storeWith('/a/_h', '/a/v', '/_top/x', '/b/_d/y')
-  expect(sorted(takeListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a', '/a/v', '/b'])
+  expect(sorted(captureListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a', '/a/v', '/b'])
 })
 
 test('listing a hidden directory directly returns its visible children', () => {
   const rig = storeWith('/_top/x', '/_top/_y', '/_top/z/w')
-  expect(sorted(takeListing(directory(rig, '/_top'), { recursive: true }))).toEqual(['/_top/x', '/_top/z', '/_top/z/w'])
+  expect(sorted(captureListing(directory(rig, '/_top'), { recursive: true }))).toEqual([
+    '/_top/x',
+    '/_top/z',
+    '/_top/z/w',
+  ])
 })
 
 test('a non-recursive listing has only direct children, without the contents of directories', () => {
   const rig = storeWith('/d/x', '/f')
-  const listing = takeListing(directory(rig, '/'), { recursive: false })
+  const listing = captureListing(directory(rig, '/'), { recursive: false })
   expect(sorted(listing)).toEqual(['/d', '/f'])
-  expect(listing.below).toBeUndefined()
+  expect(listing.subdirectories).toBeUndefined()
 })
 
 test('an empty child directory has a listing without nodes', () => {
   const rig = storeWith('/d/')
-  const listing = takeListing(directory(rig, '/'), { recursive: true })
-  expect([...(listing.below?.values() ?? [])].map((below) => below.nodes)).toEqual([[]])
+  const listing = captureListing(directory(rig, '/'), { recursive: true })
+  expect([...(listing.subdirectories?.values() ?? [])].map((below) => below.nodes)).toEqual([[]])
 })
 
 test('a listing is not affected by later writes', () => {
   const rig = storeWith('/d/x', '/d/y', '/e/z')
-  const listing = takeListing(directory(rig, '/'), { recursive: true })
+  const listing = captureListing(directory(rig, '/'), { recursive: true })
   rig.do(command.set('/d/x', 'changed'))
   rig.do(command.set('/d/new', 'v'))
   rig.do(command.remove('/e', { recursive: true }))
   rig.do(command.set('/e/other', 'v'))
   expect(sorted(listing)).toEqual(['/d', '/d/x', '/d/y', '/e', '/e/z'])
-  const level = listing.below?.get(listing.nodes[0] as Node)
+  const level = listing.subdirectories?.get(listing.nodes[0] as Node)
   expect(level?.nodes[0]?.value).toBe('v')
 })
 
@@ -72,10 +76,10 @@ test('listings and the hidden count stay correct when children are removed or tu
   rig.do(command.remove('/_b'))
   rig.do(command.set('/c', '', { dir: true }))
   rig.do(command.set('/c/x', 'v'))
-  expect(sorted(takeListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a', '/c', '/c/x'])
+  expect(sorted(captureListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a', '/c', '/c/x'])
   rig.do(command.remove('/_d', { dir: true }))
   rig.do(command.remove('/c', { recursive: true }))
-  expect(sorted(takeListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a'])
+  expect(sorted(captureListing(directory(rig, '/'), { recursive: true }))).toEqual(['/a'])
   expect(directory(rig, '/').children?.hiddenCount).toBe(0)
   expect(directory(rig, '/').children?.directories).toBeUndefined()
 })
@@ -83,7 +87,7 @@ test('listings and the hidden count stay correct when children are removed or tu
 describe('listing order', () => {
   test('follows UTF-8 byte order, including for characters above U+FFFF', () => {
     const rig = storeWith('/\u{10000}', '/\uffee', '/z', '/a', '/ä', '/a/')
-    expect(sorted(takeListing(directory(rig, '/'), { recursive: false }))).toEqual([
+    expect(sorted(captureListing(directory(rig, '/'), { recursive: false }))).toEqual([
       '/a',
       '/z',
       '/ä',
@@ -108,7 +112,7 @@ describe('listing order', () => {
 
   test('is correct for a very large directory, which is sorted in several time slices', () => {
     const keys = Array.from({ length: 9000 }, (_, at) => `/k${(at * 7919) % 9000}`)
-    const listing = takeListing(directory(storeWith(...keys), '/'), { recursive: false })
+    const listing = captureListing(directory(storeWith(...keys), '/'), { recursive: false })
     let pauses = 0
     for (const _ of sortListing(listing)) pauses += 1
     expect(keysOf(listing)).toEqual([...keys].sort())

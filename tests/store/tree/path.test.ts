@@ -4,10 +4,10 @@ import { describe, expect, test } from 'vitest'
 import {
   childPath,
   cleanPath,
+  copyString,
   isBelow,
-  isClean,
+  isCanonicalPath,
   isHiddenBelow,
-  ownString,
   parentPath,
 } from '../../../src/store/tree/path.ts'
 
@@ -39,7 +39,7 @@ describe('cleanPath', () => {
       fc.property(fc.array(fc.constantFrom('a', 'bc', '.', '..', '', '...', '_h')), (segments) => {
         const clean = cleanPath(`/${segments.join('/')}`)
         expect(cleanPath(clean)).toBe(clean)
-        expect(isClean(clean)).toBe(true)
+        expect(isCanonicalPath(clean)).toBe(true)
       }),
     )
   })
@@ -87,7 +87,7 @@ test.each([
 test('ownString returns a string equal to its input', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
-      expect(ownString(text)).toBe(text)
+      expect(copyString(text)).toBe(text)
     }),
   )
 })

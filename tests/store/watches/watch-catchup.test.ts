@@ -23,7 +23,7 @@ describe('a live stream whose sink is full', () => {
         log.push(`${event.index}`)
         return true
       },
-      ready: () => {
+      whenReady: () => {
         return new Promise((resolve) => {
           open = resolve
         })
@@ -45,7 +45,7 @@ describe('a live stream whose sink is full', () => {
     let open: () => void = () => {}
     const { log } = record(rig, '/a', {
       deliver: () => false,
-      ready: () => {
+      whenReady: () => {
         return new Promise((resolve) => {
           open = resolve
         })
@@ -73,7 +73,7 @@ describe('a stream that starts at a past index', () => {
           room -= 1
           return log.push(`${event.index}`) > 0
         },
-        ready: () => {
+        whenReady: () => {
           room = 30
           return undefined
         },
@@ -116,7 +116,7 @@ describe('a stream that starts at a past index', () => {
     const rig = new StoreRig()
     for (let at = 1; at <= 150; at += 1) rig.do(set('/a', String(at)))
     const gates: (() => void)[] = []
-    const { log } = record(rig, '/a', { since: 1, ready: () => new Promise((resolve) => gates.push(resolve)) })
+    const { log } = record(rig, '/a', { since: 1, whenReady: () => new Promise((resolve) => gates.push(resolve)) })
     const seen: number[] = []
     for (let round = 0; round < 4; round += 1) {
       await settled()
@@ -135,7 +135,7 @@ describe('a stream that starts at a past index', () => {
     let open: () => void = () => {}
     const { log } = record(rig, '/a', {
       since: 1,
-      ready: () =>
+      whenReady: () =>
         new Promise((resolve) => {
           open = resolve
         }),
@@ -274,7 +274,7 @@ describe('events that are only on disk', () => {
 
   test('end their watcher with "cleared" if they are corrupt, while later events stay readable', async () => {
     const { rig, drain } = withDisk((disk) => ({
-      read: async (from) => (from <= 10 ? { lostTo: 10 } : disk.read(from)),
+      read: async (from) => (from <= 10 ? { lostUpToIndex: 10 } : disk.read(from)),
     }))
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
     await drain()
@@ -321,7 +321,7 @@ describe('events that are only on disk', () => {
   test('are reported as "cleared" when the store has no history reader', () => {
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
-    rig.store.captureCheckpoint().saved()
+    rig.store.captureCheckpoint().markSaved()
     expect(record(rig, '/a', { since: 15 }).answer).toMatchObject({ kind: 'cleared', oldest: 16 })
   })
 })

@@ -147,7 +147,7 @@ class World {
         seen.push(event.index)
         return true
       },
-      closed: (reason) => expect.fail(`closed: ${reason}`),
+      onClosed: (reason) => expect.fail(`closed: ${reason}`),
     })
     if (answer.kind === 'found') seen.push(answer.event.index)
     const watcher = answer.kind === 'registered' ? answer.watcher : undefined

@@ -170,7 +170,7 @@ describe('removing a directory', () => {
       stream: true,
       since: 0,
       deliver: (event) => seen.push(event.index) > 0,
-      closed: () => {},
+      onClosed: () => {},
     })
     expect(answer.kind).toBe('registered')
     hub.notify(makeEvent(2, 'delete', viewRemoved(removed, 2), viewNode(removed, 0), false, false), removed)
@@ -199,7 +199,7 @@ test('100,000 watchers use under 1 KiB each, and an event reaches only the match
       delivered += 1
       return true
     },
-    closed: () => {},
+    onClosed: () => {},
   }
   const before = await liveBytes()
   for (let at = 0; at < count; at += 1) rig.store.watchers.watch({ ...request, path: `/w/key${at}` })

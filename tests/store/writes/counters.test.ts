@@ -58,7 +58,7 @@ test('reads, expiries and watchers are counted', () => {
     stream: true,
     since: 0,
     deliver: () => true,
-    closed: () => {},
+    onClosed: () => {},
   })
   expect(rig.store.stats).toMatchObject({ getsSuccess: 1, getsFail: 1, expireCount: 1, watchers: 1 })
   if (answer.kind === 'registered') answer.watcher.cancel()

@@ -27,7 +27,7 @@ export class Checker {
   readonly #onChange: ((result: CheckResult) => void) | undefined
   readonly #onEach: ((health: HealthResult) => void) | undefined
   readonly #shutdown = new AbortController()
-  readonly #alarm = new Sleeper()
+  readonly #sleeper = new Sleeper()
   readonly #running: Promise<void>
   readonly #firstProbe = Promise.withResolvers<void>()
   #lastReport: { readonly result?: CheckResult; readonly pauseMs: number; readonly atMs: number } = {
@@ -63,13 +63,13 @@ export class Checker {
   }
 
   checkNow(): void {
-    this.#alarm.wake()
+    this.#sleeper.wake()
   }
 
   /** Aborts the probe in progress, and resolves when the loop has stopped. */
   close(): Promise<void> {
     this.#shutdown.abort()
-    this.#alarm.wake()
+    this.#sleeper.wake()
     return this.#running
   }
 
@@ -93,12 +93,12 @@ export class Checker {
       const status = this.#tally.record(result)
       if (status !== before) this.#report({ ...result, status }, 0)
       else if (status !== 'passing' && status === result.status) this.#reportIfNew(result)
-      this.#onEach?.({ status, output: this.#lastReport.result?.reason ?? '', isGood: result.status !== 'critical' })
+      this.#onEach?.({ status, output: this.#lastReport.result?.reason ?? '', isSuccess: result.status !== 'critical' })
       this.#firstProbe.resolve()
       startupProbesLeft = status === 'critical' ? Math.max(0, startupProbesLeft - 1) : 0
       const pauseMs =
         startupProbesLeft > 0 ? Math.min(intervalMs, STARTUP_INTERVAL_MS) : intervalMs * (0.95 + Math.random() / 10)
-      await this.#alarm.sleepUntil(performance.now() + pauseMs)
+      await this.#sleeper.sleepUntil(performance.now() + pauseMs)
     }
   }
 

@@ -11,9 +11,13 @@ const OUTPUT_CHARS_MAX = 1_024
 /** Runs the command once. Never rejects. */
 export async function checkCommand(command: string, signal: AbortSignal): Promise<CheckResult> {
   const options = { signal, name: command, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: false }
-  const { end, output } = await runShell(command, options)
-  if (end.kind === 'exited' && end.code === 0) return { status: 'passing', reason: publicReason`exit status 0` }
-  return { status: 'critical', reason: reasonFor(end, signal.aborted), output: 'why' in end ? end.why : output }
+  const { outcome, output } = await runShell(command, options)
+  if (outcome.kind === 'exited' && outcome.code === 0) return { status: 'passing', reason: publicReason`exit status 0` }
+  return {
+    status: 'critical',
+    reason: reasonFor(outcome, signal.aborted),
+    output: 'why' in outcome ? outcome.why : output,
+  }
 }
 
 function reasonFor(end: ShellOutcome, timedOut: boolean): PublicReason {
@@ -21,5 +25,5 @@ function reasonFor(end: ShellOutcome, timedOut: boolean): PublicReason {
   if (end.kind === 'refused') return publicReason`not started: too many earlier runs cannot be killed`
   if (end.kind !== 'exited') return publicReason`cannot be started`
   if (timedOut) return publicReason`timed out`
-  return end.code === null ? trustedReason(`${end.by}`) : publicReason`exit status ${end.code}`
+  return end.code === null ? trustedReason(`${end.exitSignal}`) : publicReason`exit status ${end.code}`
 }

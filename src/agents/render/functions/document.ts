@@ -1,8 +1,8 @@
 /**
  * The template function `document`. It returns the keys below a path with the lists, order and types of the file that `muster apply`
- * stored.
+ * stored. Those are recorded in a hidden key, the document's shape.
  */
-import { assemble } from '../../../document/assemble.ts'
+import { assembleDocument } from '../../../document/assemble.ts'
 import { type DocumentNode, isCollection, isWithin, parentOf, selfAndAncestors, walk } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
 import { decodeShape, isShapeKey } from '../../../document/shape.ts'
@@ -32,7 +32,7 @@ interface DocumentIndex {
   /** Keyed by the directory that each shape describes. */
   readonly shapes: KeyView<DocumentNode>
   /** For each path, its node in the nearest shape. */
-  readonly described: ReadonlyMap<string, DocumentNode>
+  readonly shapeNodes: ReadonlyMap<string, DocumentNode>
 }
 
 /** The document nodes of maps and lists, so that `toJSON` and `toYAML` can spell each value as the file did. */
@@ -49,34 +49,34 @@ export function documentFunction(
 ): TemplateFunction {
   const cache = new Map<string, Value>()
   let index: DocumentIndex | undefined
-  const make = (path: string, budget: RenderBudget): Value => {
+  const buildDocument = (path: string, budget: RenderBudget): Value => {
     index ??= buildIndex(values, scope?.expiring(), budget)
-    const { shapes, described } = index
-    const keys = index.keys.within(path, budget)
+    const { shapes, shapeNodes } = index
+    const keys = index.keys.subtreeAt(path, budget)
     budget.spend(scope?.followed.length ?? 0)
     const isFollowed = scope?.followed.some((one) => isWithin(path, one)) ?? true
     if (keys.size === 0 && !isFollowed && !missingIsEmpty) throw new FunctionError(`key does not exist: ${path}`)
     const isInDocument =
       keys.get(path) !== undefined && selfAndAncestors(path).some((one) => shapes.get(one) !== undefined)
-    const own = described.get(path)
-    if (keys.size > 0 && !isFollowed && !isInDocument && own === undefined)
+    const shapeNode = shapeNodes.get(path)
+    if (keys.size > 0 && !isFollowed && !isInDocument && shapeNode === undefined)
       throw new FunctionError(`the lists and types of ${path} are not known: add it to the keys of the resource`)
     chargeNodes(path, keys.keys(), budget)
-    const inside = shapes.within(path, budget)
-    return valueFrom(assemble(path, keys, own === undefined ? inside : inside.set(path, own)))
+    const inside = shapes.subtreeAt(path, budget)
+    return valueFrom(assembleDocument(path, keys, shapeNode === undefined ? inside : inside.set(path, shapeNode)))
   }
   const run: TemplateFunction['run'] = ([given], budget) => {
     const path = cleanPath(`/${String(given)}`)
-    if (!cache.has(path)) cache.set(detachString(path), make(path, budget))
+    if (!cache.has(path)) cache.set(detachString(path), buildDocument(path, budget))
     return cache.get(path) as Value
   }
-  return { parameters: ['string'], reads: 'closely', run }
+  return { parameters: ['string'], argumentCost: 'perCharacter', run }
 }
 
 /** The bytes are never freed, because documents and their index are kept for the whole run. */
 function chargeNode(path: string, { steps, bytes }: RenderCost, budget: RenderBudget): void {
   budget.spend(steps)
-  budget.scan(4 * path.length)
+  budget.chargeScan(4 * path.length)
   budget.holdBytes(bytes + CHAR_BYTES * path.length)
 }
 
@@ -104,16 +104,16 @@ function buildIndex(
       throw new FunctionError('lists and types are not known: there are too many keys for one stream')
     else if (expiring?.has(key) !== true) keys.set(key, value)
   }
-  const described = new Map<string, DocumentNode>()
+  const shapeNodes = new Map<string, DocumentNode>()
   for (const [directory, shape] of [...shapes].sort(([a], [b]) => b.length - a.length)) {
     for (const [key, node] of walk(shape, directory)) {
       chargeNode(key, INDEXED_NODE_COST, budget)
-      if (!described.has(key)) described.set(key, node)
+      if (!shapeNodes.has(key)) shapeNodes.set(key, node)
       // Templates receive no directories, so empty ones are taken from the shapes.
       if (isCollection(node) && !values.has(key)) keys.set(key, undefined)
     }
   }
-  return { keys: new KeyView(keys), shapes: new KeyView(shapes), described }
+  return { keys: new KeyView(keys), shapes: new KeyView(shapes), shapeNodes }
 }
 
 function valueFrom(node: DocumentNode): Value {

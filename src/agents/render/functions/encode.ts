@@ -55,7 +55,7 @@ export const ENCODE_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<s
 ])
 
 function encode(value: Value, format: Encoder, budget: RenderBudget): string {
-  budget.checkBytes(charge(value, 1, format, budget))
+  budget.requireFreeBytes(charge(value, 1, format, budget))
   const node = sourceOf(value)
   return node === undefined ? format.encodePlain(toPlain(value, format, budget)) : format.encodeDocument(node)
 }
@@ -66,7 +66,7 @@ function charge(value: Value, depth: number, format: Encoder, budget: RenderBudg
   // Each level indents the item, and copies its text once more.
   const chars = 2 * depth + text.length * (NEEDS_LONG_ESCAPE.test(text) ? 6 : 2)
   budget.spend(format.itemSteps + text.length * format.charSteps)
-  budget.scan((chars * depth) / 2)
+  budget.chargeScan((chars * depth) / 2)
   let bytes = format.itemBytes + chars * CHAR_BYTES
   const inside = value instanceof Struct ? value.fields : value
   if (!isList(inside) && !isMap(inside)) return bytes

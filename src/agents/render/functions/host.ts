@@ -121,7 +121,7 @@ export function hostFunctions(
   { env, nowMs, utc }: HostEnvironment,
   lookups: DnsLookups,
 ): ReadonlyMap<string, TemplateFunction> {
-  const only = (host: Value | undefined, part: string): Value =>
+  const addressesContaining = (host: Value | undefined, part: string): Value =>
     lookups.addresses(String(host)).filter((one) => String(one).includes(part))
   return new Map<string, TemplateFunction>([
     [
@@ -129,10 +129,10 @@ export function hostFunctions(
       { parameters: ['string'], rest: 'string', run: ([name, fallback = '']) => env[String(name)] || fallback },
     ],
     ['datetime', { parameters: [], run: () => new GoTime(nowMs(), 0, utc) }],
-    ['fileExists', { parameters: ['string'], reads: 'closely', run: fileExists }],
+    ['fileExists', { parameters: ['string'], argumentCost: 'perCharacter', run: fileExists }],
     ['lookupIP', { parameters: ['string'], run: ([host]) => lookups.addresses(String(host)) }],
-    ['lookupIPV4', { parameters: ['string'], run: ([host]) => only(host, '.') }],
-    ['lookupIPV6', { parameters: ['string'], run: ([host]) => only(host, ':') }],
+    ['lookupIPV4', { parameters: ['string'], run: ([host]) => addressesContaining(host, '.') }],
+    ['lookupIPV6', { parameters: ['string'], run: ([host]) => addressesContaining(host, ':') }],
     [
       'lookupSRV',
       {

@@ -41,7 +41,7 @@ function charge(text: string, budget: RenderBudget): void {
   checkDepth(depth)
   const items = values + 1
   budget.spend(items * PARSED_ITEM_STEPS)
-  budget.checkBytes(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
+  budget.requireFreeBytes(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
 }
 
 function keepNumerals(_name: string, value: unknown, context?: { readonly source?: string }): unknown {

@@ -31,12 +31,12 @@ export class KeyView<T = string> {
     let end = low
     while (end < sorted.length && (sorted[end] as string).startsWith(prefix)) end += 1
     budget.spend(SEARCH_STEPS + end - low)
-    budget.scan((end - low) * prefix.length)
+    budget.chargeScan((end - low) * prefix.length)
     return sorted.slice(low, end)
   }
 
   /** The key at a normalized path and the keys below it, in order. */
-  within(path: string, budget: RenderBudget): Map<string, T> {
+  subtreeAt(path: string, budget: RenderBudget): Map<string, T> {
     const below = this.startingWith(path === '/' ? path : `${path}/`, budget)
     const found = new Map<string, T>()
     for (const key of this.#values.has(path) ? [path, ...below] : below) found.set(key, this.#values.get(key) as T)

@@ -45,7 +45,7 @@ export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMa
 }
 
 function onPath(run: (path: string, budget: RenderBudget) => Value): TemplateFunction {
-  return { parameters: ['string'], reads: 'closely', run: ([path], budget) => run(String(path), budget) }
+  return { parameters: ['string'], argumentCost: 'perCharacter', run: ([path], budget) => run(String(path), budget) }
 }
 
 function pair(key: string, value: string): Struct {
@@ -54,7 +54,7 @@ function pair(key: string, value: string): Struct {
 
 function pairs(view: KeyView, keys: readonly string[], budget: RenderBudget): Value {
   budget.spend(2 * keys.length)
-  budget.checkBytes(keys.length * MAP_BYTES)
+  budget.requireFreeBytes(keys.length * MAP_BYTES)
   return keys.map((key) => pair(key, view.get(key) ?? ''))
 }
 
@@ -65,7 +65,7 @@ function matching(view: KeyView, pattern: string, budget: RenderBudget): readonl
   const test = compileGlob(rest)
   budget.spend(rest.length * PATTERN_CHAR_STEPS)
   return view.startingWith(prefix, budget).filter((key) => {
-    budget.scan((key.length - prefix.length) * rest.length)
+    budget.chargeScan((key.length - prefix.length) * rest.length)
     return test(key.slice(prefix.length))
   })
 }
@@ -90,7 +90,7 @@ function tree(view: KeyView, path: string, budget: RenderBudget): Value {
     for (const name of names) {
       if (!(branch.get(name) instanceof Map)) {
         branches += 1
-        budget.checkBytes(branches * MAP_BYTES)
+        budget.requireFreeBytes(branches * MAP_BYTES)
         branch.set(name, new Map())
       }
       branch = branch.get(name) as Branch

@@ -12,7 +12,7 @@ const SEQ_MAX = 100_000n
 type IntegerOperation = (a: bigint, b: bigint) => bigint
 
 export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
-  ['atoi', { parameters: ['string'], reads: 'closely', run: ([text]) => atoi(String(text)) }],
+  ['atoi', { parameters: ['string'], argumentCost: 'perCharacter', run: ([text]) => atoi(String(text)) }],
   ['parseBool', { parameters: ['string'], run: ([text]) => parseBool(String(text)) }],
   ['add', arithmetic((a, b) => a + b)],
   ['sub', arithmetic((a, b) => a - b)],
@@ -22,17 +22,24 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['seq', { parameters: ['int', 'int'], run: ([first, last]) => seq(first as bigint, last as bigint) }],
   [
     'reverse',
-    { parameters: ['any'], reads: 'parts', run: ([list = null]) => (isList(list) ? list.toReversed() : list) },
+    {
+      parameters: ['any'],
+      argumentCost: 'selfCharged',
+      run: ([list = null]) => (isList(list) ? list.toReversed() : list),
+    },
   ],
-  ['sortByLength', { parameters: ['strings'], run: ([list = null], budget) => byLength(list, (one) => one, budget) }],
-  ['sortKVByLength', { parameters: ['any'], run: ([list = null], budget) => byLength(list, keyOf, budget) }],
-  ['map', { parameters: [], rest: 'any', reads: 'parts', run: makeMap }],
+  [
+    'sortByLength',
+    { parameters: ['strings'], run: ([list = null], budget) => sortByLength(list, (one) => one, budget) },
+  ],
+  ['sortKVByLength', { parameters: ['any'], run: ([list = null], budget) => sortByLength(list, keyOf, budget) }],
+  ['map', { parameters: [], rest: 'any', argumentCost: 'selfCharged', run: makeMap }],
   // Unlike Helm's `default`, this keeps 0, false and "", because those are valid settings.
   [
     'default',
     {
       parameters: ['any', 'any'],
-      reads: 'parts',
+      argumentCost: 'selfCharged',
       run: ([fallback = null, value = null]) => (isNil(value) ? fallback : value),
     },
   ],
@@ -43,9 +50,9 @@ function arithmetic(operation: IntegerOperation): TemplateFunction {
 }
 
 /** Go wraps around on overflow. Our results are exact, so this limit on operands keeps them from growing without bound. */
-function checkInt64(whole: bigint): bigint {
-  if (BigInt.asIntN(64, whole) !== whole) throw new FunctionError('the number does not fit into 64 bits')
-  return whole
+function checkInt64(integer: bigint): bigint {
+  if (BigInt.asIntN(64, integer) !== integer) throw new FunctionError('the number does not fit into 64 bits')
+  return integer
 }
 
 function checkDivisor(number: bigint): bigint {
@@ -70,7 +77,7 @@ function seq(first: bigint, last: bigint): Value {
   return Array.from({ length: last < first ? 0 : Number(last - first) + 1 }, (_, at) => first + BigInt(at))
 }
 
-function byLength(list: Value, textOf: (value: Value) => Value, budget: RenderBudget): Value {
+function sortByLength(list: Value, textOf: (value: Value) => Value, budget: RenderBudget): Value {
   if (!isList(list)) throw new FunctionError('expected a list')
   budget.spend((list.length * Math.log2(list.length + 1)) / 4)
   const measured = list.map((item): { item: Value; length: number } => ({
@@ -92,7 +99,7 @@ function makeMap(values: readonly Value[], budget: RenderBudget): Value {
   for (let at = 0; at < values.length; at += 2) {
     const key = values[at]
     if (typeof key !== 'string') throw new FunctionError('map keys must be strings')
-    budget.scan(key.length)
+    budget.chargeScan(key.length)
     map.set(key, values[at + 1] ?? null)
   }
   return map

@@ -13,12 +13,21 @@ import { parseJson } from './json.ts'
 const LINEAR_SEARCH_CHARS_MAX = 250
 
 export const TEXT_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
-  ['base', { parameters: ['string'], reads: 'closely', run: ([path]) => baseOf(String(path)) }],
-  ['dir', { parameters: ['string'], reads: 'closely', run: ([path]) => dirOf(String(path)) }],
-  ['split', { parameters: ['string', 'string'], run: ([text, by], budget) => split(String(text), String(by), budget) }],
+  ['base', { parameters: ['string'], argumentCost: 'perCharacter', run: ([path]) => baseOf(String(path)) }],
+  ['dir', { parameters: ['string'], argumentCost: 'perCharacter', run: ([path]) => dirOf(String(path)) }],
+  [
+    'split',
+    {
+      parameters: ['string', 'string'],
+      run: ([text, separator], budget) => split(String(text), String(separator), budget),
+    },
+  ],
   [
     'join',
-    { parameters: ['strings', 'string'], run: ([list, by], budget) => join(list as string[], String(by), budget) },
+    {
+      parameters: ['strings', 'string'],
+      run: ([list, separator], budget) => join(list as string[], String(separator), budget),
+    },
   ],
   [
     'replace',
@@ -48,7 +57,7 @@ function find(text: string, part: string, from: number, budget: RenderBudget): n
   if (part.length <= LINEAR_SEARCH_CHARS_MAX) return text.indexOf(part, from)
   const head = part.slice(0, LINEAR_SEARCH_CHARS_MAX)
   for (let at = text.indexOf(head, from); at >= 0; at = text.indexOf(head, at + 1)) {
-    budget.scan(part.length)
+    budget.chargeScan(part.length)
     if (text.slice(at, at + part.length) === part) return at
   }
   return -1
@@ -59,23 +68,23 @@ function afterChar(text: string, at: number): number {
   return at + ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1)
 }
 
-function split(text: string, by: string, budget: RenderBudget): string[] {
+function split(text: string, separator: string, budget: RenderBudget): string[] {
   const parts: string[] = []
-  for (let at = 0; by === '' ? at < text.length : at <= text.length; ) {
-    const found = by === '' ? afterChar(text, at) : find(text, by, at, budget)
+  for (let at = 0; separator === '' ? at < text.length : at <= text.length; ) {
+    const found = separator === '' ? afterChar(text, at) : find(text, separator, at, budget)
     const end = found < 0 ? text.length : found
     budget.spend(0.5)
-    budget.checkBytes(parts.length * ITEM_BYTES + end * CHAR_BYTES)
+    budget.requireFreeBytes(parts.length * ITEM_BYTES + end * CHAR_BYTES)
     parts.push(detachString(text.slice(at, end)))
-    at = end + by.length
+    at = end + separator.length
   }
   return parts
 }
 
-function join(parts: readonly string[], by: string, budget: RenderBudget): string {
+function join(parts: readonly string[], separator: string, budget: RenderBudget): string {
   const text = new TextBuilder(budget)
   parts.forEach((part, at) => {
-    if (at > 0) text.add(by)
+    if (at > 0) text.add(separator)
     text.add(part)
   })
   return text.finish()
@@ -118,8 +127,8 @@ function trimSuffix(text: string, end: string): string {
 
 function encode(text: string, budget: RenderBudget): string {
   const chars = (Buffer.byteLength(text) * 4) / 3
-  budget.scan(chars)
-  budget.checkBytes(chars * CHAR_BYTES)
+  budget.chargeScan(chars)
+  budget.requireFreeBytes(chars * CHAR_BYTES)
   return Buffer.from(text).toString('base64')
 }
 

@@ -35,7 +35,7 @@ const CACHED_BYTES_MIN = 2048
 /** All methods throw a FunctionError when the budget is exhausted. */
 export class RenderBudget extends StepBudget {
   readonly #limits: RenderCost
-  #large = new WeakMap<object, { readonly bytes: number; holders: number }>()
+  #largeValues = new WeakMap<object, { readonly bytes: number; refCount: number }>()
   #bytes = 0
 
   constructor(limits = RENDER_LIMITS) {
@@ -49,7 +49,7 @@ export class RenderBudget extends StepBudget {
   }
 
   /** Throws unless this many bytes are free. Call it before building a value that may be far larger than its inputs. */
-  checkBytes(bytes: number): void {
+  requireFreeBytes(bytes: number): void {
     if (this.#bytes + bytes <= this.#limits.bytes) return
     throw new FunctionError(
       `the template needs more than ${this.#limits.bytes} bytes of memory: build smaller values, or split it into several files`,
@@ -57,7 +57,7 @@ export class RenderBudget extends StepBudget {
   }
 
   holdBytes(bytes: number): void {
-    this.checkBytes(bytes)
+    this.requireFreeBytes(bytes)
     this.#bytes += bytes
   }
 
@@ -67,26 +67,27 @@ export class RenderBudget extends StepBudget {
 
   /** Counts a value until it is freed. A large list or map counts once, however many references hold it. */
   hold(value: Value): void {
-    this.holdBytes(this.#changeHolders(value, 1))
+    this.holdBytes(this.#adjustRefCount(value, 1))
   }
 
   free(value: Value): void {
-    this.freeBytes(this.#changeHolders(value, -1))
+    this.freeBytes(this.#adjustRefCount(value, -1))
   }
 
   /** Call this before the template runs again. Spent steps are not refunded. */
   freeAll(): void {
     this.#bytes = 0
-    this.#large = new WeakMap()
+    this.#largeValues = new WeakMap()
   }
 
   /** @returns the bytes to add or release for this reference. */
-  #changeHolders(value: Value, change: 1 | -1): number {
+  #adjustRefCount(value: Value, change: 1 | -1): number {
     const bytes = this.sizeOf(value)
-    const large = bytes >= CACHED_BYTES_MIN && typeof value === 'object' && value !== null && this.#large.get(value)
+    const large =
+      bytes >= CACHED_BYTES_MIN && typeof value === 'object' && value !== null && this.#largeValues.get(value)
     if (!large) return bytes
-    const isShared = large.holders > 0 && large.holders + change > 0
-    large.holders += change
+    const isShared = large.refCount > 0 && large.refCount + change > 0
+    large.refCount += change
     return isShared ? 0 : bytes
   }
 
@@ -95,10 +96,10 @@ export class RenderBudget extends StepBudget {
     if (typeof value === 'string') return ITEM_BYTES + CHAR_BYTES * value.length
     if (typeof value !== 'object' || value === null) return ITEM_BYTES
     if (value instanceof Numeral) return 2 * ITEM_BYTES + CHAR_BYTES * value.text.length
-    const known = this.#large.get(value)
+    const known = this.#largeValues.get(value)
     if (known !== undefined) return known.bytes
     const bytes = this.#measure(value instanceof Struct ? value.fields : value)
-    if (bytes >= CACHED_BYTES_MIN) this.#large.set(value, { bytes, holders: 0 })
+    if (bytes >= CACHED_BYTES_MIN) this.#largeValues.set(value, { bytes, refCount: 0 })
     return bytes
   }
 

@@ -11,31 +11,41 @@ import { transformChunks } from './text-builder.ts'
 import { isList, isMap, isNil, isTrue, lengthOf, Numeral, textOfBytes, typeName, type Value } from './values.ts'
 
 /** `and` and `or` are defined here only so that their argument count is checked. `pipeline.ts` evaluates them. */
-const LAZY: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values) => values.at(-1) ?? null }
+const SHORT_CIRCUIT: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values) => values.at(-1) ?? null }
 
 export const BUILTINS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
-  ['and', LAZY],
-  ['or', LAZY],
-  ['not', { parameters: ['any'], reads: 'parts', run: ([value = null]) => !isTrue(value) }],
-  ['len', { parameters: ['any'], reads: 'parts', run: ([value = null], budget) => BigInt(lengthOf(value, budget)) }],
-  ['index', { parameters: ['any'], rest: 'any', reads: 'parts', run: indexBuiltin }],
-  ['slice', { parameters: ['any'], rest: 'any', reads: 'parts', run: sliceBuiltin }],
-  ['print', { parameters: [], rest: 'any', reads: 'parts', run: sprint }],
-  ['println', { parameters: [], rest: 'any', reads: 'parts', run: sprintln }],
-  ['printf', { parameters: ['string'], rest: 'any', reads: 'parts', run: sprintf }],
-  ['html', escaping(escapeHtml)],
-  ['js', escaping(escapeJs)],
-  ['urlquery', escaping(escapeQuery)],
+  ['and', SHORT_CIRCUIT],
+  ['or', SHORT_CIRCUIT],
+  ['not', { parameters: ['any'], argumentCost: 'selfCharged', run: ([value = null]) => !isTrue(value) }],
+  [
+    'len',
+    {
+      parameters: ['any'],
+      argumentCost: 'selfCharged',
+      run: ([value = null], budget) => BigInt(lengthOf(value, budget)),
+    },
+  ],
+  ['index', { parameters: ['any'], rest: 'any', argumentCost: 'selfCharged', run: indexBuiltin }],
+  ['slice', { parameters: ['any'], rest: 'any', argumentCost: 'selfCharged', run: sliceBuiltin }],
+  ['print', { parameters: [], rest: 'any', argumentCost: 'selfCharged', run: sprint }],
+  ['println', { parameters: [], rest: 'any', argumentCost: 'selfCharged', run: sprintln }],
+  ['printf', { parameters: ['string'], rest: 'any', argumentCost: 'selfCharged', run: sprintf }],
+  ['html', escapeFunction(escapeHtml)],
+  ['js', escapeFunction(escapeJs)],
+  ['urlquery', escapeFunction(escapeQuery)],
   ['call', { parameters: ['any'], rest: 'any', run: callBuiltin }],
-  ['eq', { parameters: ['any'], rest: 'any', reads: 'parts', run: isEqual }],
-  ['ne', { parameters: ['any', 'any'], reads: 'parts', run: (values, budget) => !isEqual(values, budget) }],
+  ['eq', { parameters: ['any'], rest: 'any', argumentCost: 'selfCharged', run: isEqual }],
+  [
+    'ne',
+    { parameters: ['any', 'any'], argumentCost: 'selfCharged', run: (values, budget) => !isEqual(values, budget) },
+  ],
   ['lt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) < 0 }],
   ['le', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) <= 0 }],
   ['gt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) > 0 }],
   ['ge', { parameters: ['any', 'any'], run: ([a = null, b = null]) => compareValues(a, b) >= 0 }],
 ])
 
-function escaping(change: (text: string) => string): TemplateFunction {
+function escapeFunction(change: (text: string) => string): TemplateFunction {
   return {
     parameters: [],
     rest: 'any',
@@ -56,7 +66,7 @@ function indexBuiltin([value = null, ...keys]: readonly Value[], budget: RenderB
 }
 
 function bytesOf(text: string, budget: RenderBudget): Buffer {
-  budget.scan(text.length)
+  budget.chargeScan(text.length)
   return Buffer.from(text)
 }
 
@@ -66,15 +76,15 @@ function elementOf(value: Value, key: Value, budget: RenderBudget): Value {
     if (typeof key !== 'string') throw new FunctionError(`value has type ${typeName(key)}; should be string`)
     return entryOf(value, key, budget)
   }
-  if (isList(value)) return value[indexIn(key, value.length)] ?? null
+  if (isList(value)) return value[checkedIndex(key, value.length)] ?? null
   if (typeof value === 'string') {
     const bytes = bytesOf(value, budget)
-    return BigInt(bytes[indexIn(key, bytes.length)] ?? 0)
+    return BigInt(bytes[checkedIndex(key, bytes.length)] ?? 0)
   }
   throw new FunctionError(`can't index item of type ${typeName(value)}`)
 }
 
-function indexIn(key: Value, length: number): number {
+function checkedIndex(key: Value, length: number): number {
   const at = indexNumber(key)
   if (at < 0n || at >= BigInt(length)) throw new FunctionError(`index out of range: ${at}`)
   return Number(at)
@@ -104,7 +114,7 @@ function sliceBuiltin([value = null, ...bounds]: readonly Value[], budget: Rende
   return whole instanceof Buffer ? textOfBytes(whole.subarray(from, to)) : (whole as readonly Value[]).slice(from, to)
 }
 
-const HTML: Readonly<Record<string, string>> = {
+const HTML_ESCAPES: Readonly<Record<string, string>> = {
   '"': '&#34;',
   "'": '&#39;',
   '&': '&amp;',
@@ -114,10 +124,10 @@ const HTML: Readonly<Record<string, string>> = {
 }
 
 function escapeHtml(text: string): string {
-  return text.replace(/["'&<>\0]/g, (char) => HTML[char] ?? char)
+  return text.replace(/["'&<>\0]/g, (char) => HTML_ESCAPES[char] ?? char)
 }
 
-const JS: Readonly<Record<string, string>> = {
+const JS_ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\\\',
   "'": "\\'",
   '"': '\\"',
@@ -129,7 +139,7 @@ const JS: Readonly<Record<string, string>> = {
 
 function escapeJs(text: string): string {
   return text.replace(/[\\'"<>&=]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, (char) => {
-    const named = JS[char]
+    const named = JS_ESCAPES[char]
     if (named !== undefined) return named
     return `\\u${(char.codePointAt(0) as number).toString(16).toUpperCase().padStart(4, '0')}`
   })

@@ -23,7 +23,7 @@ function equals(a: Value, b: Value, budget: RenderBudget): boolean {
     throw new FunctionError(`non-comparable type ${typeName(a)}: ${typeName(b)}`)
   }
   if (typeof a !== typeof b) throw new FunctionError('incompatible types for comparison')
-  if (typeof a === 'string' && typeof b === 'string' && a.length === b.length) budget.scan(2 * a.length)
+  if (typeof a === 'string' && typeof b === 'string' && a.length === b.length) budget.chargeScan(2 * a.length)
   return a === b
 }
 

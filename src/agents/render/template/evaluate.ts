@@ -56,7 +56,7 @@ class Evaluation {
   readonly #frames: StackFrame[] = []
   /** The position to report for an error that has none of its own. */
   #span = BEGINNING
-  #calls = 0
+  #callDepth = 0
 
   constructor(template: ParsedTemplate, functions: FunctionTable, budget: RenderBudget) {
     this.#template = template
@@ -120,7 +120,7 @@ class Evaluation {
         break
       case 'action': {
         this.#span = statement.pipeline
-        const value = this.#runner.value(statement.pipeline, dot)
+        const value = this.#runner.evaluate(statement.pipeline, dot)
         if (statement.pipeline.targets.length === 0) this.#print(value)
         break
       }
@@ -128,7 +128,7 @@ class Evaluation {
         this.#span = statement
         this.#call(
           statement.name,
-          statement.pipeline === undefined ? null : this.#runner.value(statement.pipeline, dot),
+          statement.pipeline === undefined ? null : this.#runner.evaluate(statement.pipeline, dot),
         )
         break
       case 'break':
@@ -149,9 +149,9 @@ class Evaluation {
     while (this.#frames.length > (kind === 'break' ? at : at + 1)) this.#leave()
   }
 
-  #branch({ kind, pipeline, body, otherwise = [] }: Branch, dot: Value): void {
+  #branch({ kind, pipeline, body, elseBody = [] }: Branch, dot: Value): void {
     const mark = this.#variables.mark()
-    const value = this.#runner.value(pipeline, dot)
+    const value = this.#runner.evaluate(pipeline, dot)
     if (kind === 'range' && !isList(value) && !isMap(value) && !isNil(value))
       throw new FunctionError(`range can't iterate over a value of type ${typeName(value)}`)
     const keys = kind === 'range' && isMap(value) ? sortedKeys(value, this.#budget) : null
@@ -162,7 +162,7 @@ class Evaluation {
       this.#budget.free(value)
       this.#variables.popTo(mark)
     }
-    if (!isTrue(value)) this.#enter(otherwise, dot, leave)
+    if (!isTrue(value)) this.#enter(elseBody, dot, leave)
     else if (kind === 'range')
       this.#enter(body, dot, leave, this.#iterate(pipeline, value, keys ?? (value as readonly Value[])))
     else this.#enter(body, kind === 'with' ? value : dot, leave)
@@ -189,15 +189,15 @@ class Evaluation {
 
   #call(name: string, value: Value): void {
     this.#budget.spend(CALL_STEPS)
-    this.#budget.scan(name.length)
-    const body = name === this.#template.file ? this.#template.main : this.#template.defined.get(name)
+    this.#budget.chargeScan(name.length)
+    const body = name === this.#template.file ? this.#template.main : this.#template.definitions.get(name)
     if (body === undefined) throw new FunctionError(`template ${JSON.stringify(name)} not defined`)
-    if (this.#calls > CALLS_MAX) throw new FunctionError(`templates call each other more than ${CALLS_MAX} deep`)
-    this.#calls += 1
+    if (this.#callDepth > CALLS_MAX) throw new FunctionError(`templates call each other more than ${CALLS_MAX} deep`)
+    this.#callDepth += 1
     const outer = this.#variables.enter(value)
     this.#enter(body, value, () => {
       this.#variables.leave(outer)
-      this.#calls -= 1
+      this.#callDepth -= 1
     })
   }
 

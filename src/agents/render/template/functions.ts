@@ -17,18 +17,18 @@ export interface TemplateFunction {
   /** How many of the parameters may be left out. */
   readonly optional?: number
   /**
-   * How the function reads its arguments, which determines what is charged before it runs. By default it reads all of them once.
-   * `parts`: it only selects from them or passes them on, and charges for what it reads itself. `closely`: it processes text character by
-   * character.
+   * Determines what is charged for the arguments before the function runs. The default is one pass over all of them.
+   * `selfCharged`: the function only selects from them or passes them on, and itself charges for what it reads. `perCharacter`: it
+   * processes text character by character, which costs more.
    */
-  readonly reads?: 'parts' | 'closely'
+  readonly argumentCost?: 'selfCharged' | 'perCharacter'
   /** @param budget Charge it for work and memory beyond the arguments and the result. @throws FunctionError */
   run(values: readonly Value[], budget: RenderBudget): Value
 }
 
 export type FunctionTable = Pick<ReadonlyMap<string, TemplateFunction>, 'get'>
 
-/** The cost of each byte of the arguments, for a function with `reads: 'closely'`. */
+/** The cost of each byte of the arguments, for a function with `argumentCost: 'perCharacter'`. */
 const PER_CHAR_COST = { steps: 1 / 8, bytes: 8 }
 
 const GO_NAMES: Readonly<Record<ParameterType, string>> = {
@@ -44,19 +44,19 @@ export function callFunction(definition: TemplateFunction, values: readonly Valu
   let bytes = 0
   let longest = 0
   for (const value of values) {
-    if (definition.reads !== 'parts') bytes += budget.sizeOf(value)
+    if (definition.argumentCost !== 'selfCharged') bytes += budget.sizeOf(value)
     if (typeof value === 'string') longest = Math.max(longest, value.length)
   }
-  budget.scan(bytes / CHAR_BYTES)
-  if (definition.reads === 'closely') {
+  budget.chargeScan(bytes / CHAR_BYTES)
+  if (definition.argumentCost === 'perCharacter') {
     budget.spend(bytes * PER_CHAR_COST.steps)
-    budget.checkBytes(bytes * PER_CHAR_COST.bytes)
+    budget.requireFreeBytes(bytes * PER_CHAR_COST.bytes)
   }
   const result = definition.run(values, budget)
-  budget.checkBytes(budget.sizeOf(result))
+  budget.requireFreeBytes(budget.sizeOf(result))
   if (typeof result !== 'string' || result.length >= longest) return result
   // The result may be a slice of a longer string, which would keep more in memory than the budget counts.
-  budget.scan(result.length)
+  budget.chargeScan(result.length)
   return detachString(result)
 }
 

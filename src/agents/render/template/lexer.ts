@@ -22,8 +22,8 @@ export type TokenKind =
   | 'declare'
   | 'assign'
   | 'comma'
-  | 'left'
-  | 'right'
+  | 'leftParen'
+  | 'rightParen'
   | 'end'
 
 export interface TemplateToken extends SourceSpan {
@@ -53,7 +53,7 @@ class Lexer {
   #at = 0
   #depth = 0
   /** Leading whitespace must be trimmed from the next text. */
-  #trims = false
+  #trimsNextText = false
 
   constructor(file: string, source: string) {
     this.#file = file
@@ -66,30 +66,30 @@ class Lexer {
       const open = source.indexOf('{{', this.#at)
       const end = open < 0 ? source.length : open
       const trimsBefore = open >= 0 && source[open + 2] === '-' && isBlank(source[open + 3])
-      this.#text(end, trimsBefore)
+      this.#lexText(end, trimsBefore)
       if (open < 0) break
       this.#at = open + (trimsBefore ? 4 : 2)
-      if (this.#comment(open)) continue
+      if (this.#skipComment(open)) continue
       this.#push('open', open, false)
-      this.#action(open)
+      this.#lexAction(open)
     }
     this.#at = source.length
     this.#push('end', this.#at, false, '')
     return this.#tokens
   }
 
-  #text(end: number, trimsBefore: boolean): void {
+  #lexText(end: number, trimsBefore: boolean): void {
     let text = this.#source.slice(this.#at, end)
-    if (this.#trims) text = text.replace(/^[ \t\r\n]+/, '')
+    if (this.#trimsNextText) text = text.replace(/^[ \t\r\n]+/, '')
     if (trimsBefore) text = withoutTrailing(text, BLANKS)
-    this.#trims = false
+    this.#trimsNextText = false
     const at = this.#at
     this.#at = end
     if (text !== '') this.#push('text', at, false, text)
   }
 
   /** Consumes a comment, which must be adjacent to its delimiters. Returns false if there is none. */
-  #comment(open: number): boolean {
+  #skipComment(open: number): boolean {
     const source = this.#source
     let at = this.#at
     if (this.#at > open + 2) while (isBlank(source[at])) at += 1
@@ -101,12 +101,12 @@ class Lexer {
     if (trims) at = source.indexOf('-', at) + 1
     if (!source.startsWith('}}', at)) throw this.#error(open, 'comment ends before closing delimiter')
     this.#at = at + 2
-    this.#trims = trims
+    this.#trimsNextText = trims
     return true
   }
 
   /** Consumes tokens up to the closing delimiter. */
-  #action(open: number): void {
+  #lexAction(open: number): void {
     const source = this.#source
     this.#depth = 0
     while (true) {
@@ -119,39 +119,39 @@ class Lexer {
         if (this.#depth > 0) throw this.#error(at, 'unclosed left paren')
         this.#at = at + (trims ? 3 : 2)
         this.#push('close', at, hasSpaceBefore)
-        this.#trims = trims
+        this.#trimsNextText = trims
         return
       }
       if (at >= source.length) throw this.#error(open, 'unclosed action')
-      this.#word(at, hasSpaceBefore)
+      this.#lexToken(at, hasSpaceBefore)
     }
   }
 
-  #word(at: number, hasSpaceBefore: boolean): void {
+  #lexToken(at: number, hasSpaceBefore: boolean): void {
     const source = this.#source
     const char = source[at] as string
-    if (char === '"') this.#quoted(at, hasSpaceBefore, '"')
-    else if (char === '`') this.#raw(at, hasSpaceBefore)
-    else if (char === "'") this.#quoted(at, hasSpaceBefore, "'")
+    if (char === '"') this.#lexQuoted(at, hasSpaceBefore, '"')
+    else if (char === '`') this.#lexRawString(at, hasSpaceBefore)
+    else if (char === "'") this.#lexQuoted(at, hasSpaceBefore, "'")
     else if (char === ':') {
       if (source[at + 1] !== '=') throw this.#error(at, 'expected :=')
-      this.#take('declare', at, 2, hasSpaceBefore)
-    } else if (char === '=') this.#take('assign', at, 1, hasSpaceBefore)
-    else if (char === '|') this.#take('pipe', at, 1, hasSpaceBefore)
-    else if (char === ',') this.#take('comma', at, 1, hasSpaceBefore)
+      this.#emit('declare', at, 2, hasSpaceBefore)
+    } else if (char === '=') this.#emit('assign', at, 1, hasSpaceBefore)
+    else if (char === '|') this.#emit('pipe', at, 1, hasSpaceBefore)
+    else if (char === ',') this.#emit('comma', at, 1, hasSpaceBefore)
     else if (char === '(') {
       this.#depth += 1
-      this.#take('left', at, 1, hasSpaceBefore)
+      this.#emit('leftParen', at, 1, hasSpaceBefore)
     } else if (char === ')') {
       this.#depth -= 1
       if (this.#depth < 0) throw this.#error(at, "unexpected right paren U+0029 ')'")
-      this.#take('right', at, 1, hasSpaceBefore)
+      this.#emit('rightParen', at, 1, hasSpaceBefore)
     } else if (char === '.' && !/[0-9]/.test(source[at + 1] ?? '')) {
       const name = this.#match(NAME, at + 1)
-      this.#take(name === '' ? 'dot' : 'field', at, 1 + name.length, hasSpaceBefore)
+      this.#emit(name === '' ? 'dot' : 'field', at, 1 + name.length, hasSpaceBefore)
       this.#checkTerminator(at)
     } else if (char === '$') {
-      this.#take('variable', at, 1 + this.#match(NAME, at + 1).length, hasSpaceBefore)
+      this.#emit('variable', at, 1 + this.#match(NAME, at + 1).length, hasSpaceBefore)
       this.#checkTerminator(at)
     } else if (/[0-9+.-]/.test(char)) {
       const number = this.#match(NUMBER, at)
@@ -159,7 +159,7 @@ class Lexer {
       if (number === '' || NAME_CHAR.test(next.charAt(0)) || next.startsWith('.')) {
         throw this.#error(at, `bad number syntax: ${JSON.stringify(source.slice(at, at + number.length + 1))}`)
       }
-      this.#take('number', at, number.length, hasSpaceBefore)
+      this.#emit('number', at, number.length, hasSpaceBefore)
     } else {
       const name = this.#match(NAME, at)
       if (name === '') {
@@ -167,7 +167,7 @@ class Lexer {
         const hex = codePoint.toString(16).toUpperCase().padStart(4, '0')
         throw this.#error(at, `unexpected bad character U+${hex} '${String.fromCodePoint(codePoint)}' in command`)
       }
-      this.#take('word', at, name.length, hasSpaceBefore)
+      this.#emit('word', at, name.length, hasSpaceBefore)
       this.#checkTerminator(at)
     }
   }
@@ -182,7 +182,7 @@ class Lexer {
     throw this.#error(at, `bad character U+${hex} '${String.fromCodePoint(codePoint)}'`)
   }
 
-  #quoted(at: number, hasSpaceBefore: boolean, quote: '"' | "'"): void {
+  #lexQuoted(at: number, hasSpaceBefore: boolean, quote: '"' | "'"): void {
     const source = this.#source
     const what = quote === '"' ? 'unterminated quoted string' : 'unterminated character constant'
     let end = at + 1
@@ -202,7 +202,7 @@ class Lexer {
     this.#push(quote === '"' ? 'string' : 'char', at, hasSpaceBefore, value)
   }
 
-  #raw(at: number, hasSpaceBefore: boolean): void {
+  #lexRawString(at: number, hasSpaceBefore: boolean): void {
     const end = this.#source.indexOf('`', at + 1)
     if (end < 0) throw this.#error(at, 'unterminated raw quoted string')
     this.#at = end + 1
@@ -214,7 +214,7 @@ class Lexer {
     return pattern.exec(this.#source)?.[0] ?? ''
   }
 
-  #take(kind: TokenKind, at: number, length: number, hasSpaceBefore: boolean): void {
+  #emit(kind: TokenKind, at: number, length: number, hasSpaceBefore: boolean): void {
     this.#at = at + length
     this.#push(kind, at, hasSpaceBefore)
   }

@@ -7,27 +7,27 @@ import { callFunction, checkArgument, checkArgumentCount, type TemplateFunction,
 import { DEFAULT_LAYOUT, GoTime } from './go-time.ts'
 import { isList, isMap, isNil, MISSING, Struct, typeName, type Value } from './values.ts'
 
-type Method = (moment: GoTime, values: readonly Value[], budget: RenderBudget) => Value
+type Method = (time: GoTime, values: readonly Value[], budget: RenderBudget) => Value
 
 /** The cost of a method call. Most methods compute the whole date. */
 const METHOD_STEPS = 5
 
 const METHODS: ReadonlyMap<string, Method> = new Map<string, Method>([
-  ['Format', (moment, [layout], budget) => moment.format(String(layout), budget)],
-  ['String', (moment, _, budget) => moment.format(DEFAULT_LAYOUT, budget)],
-  ['UTC', (moment) => moment.utc()],
-  ['Local', (moment) => moment.local()],
-  ['Unix', (moment) => moment.unix()],
-  ['UnixNano', (moment) => moment.unixNano()],
-  ['Year', (moment) => BigInt(moment.parts().year)],
-  ['Month', (moment) => moment.parts().monthName],
-  ['Day', (moment) => BigInt(moment.parts().day)],
-  ['Weekday', (moment) => moment.parts().weekday],
-  ['YearDay', (moment) => BigInt(moment.parts().yearDay)],
-  ['Hour', (moment) => BigInt(moment.parts().hour)],
-  ['Minute', (moment) => BigInt(moment.parts().minute)],
-  ['Second', (moment) => BigInt(moment.parts().second)],
-  ['Nanosecond', (moment) => BigInt(moment.parts().nanosecond)],
+  ['Format', (time, [layout], budget) => time.format(String(layout), budget)],
+  ['String', (time, _, budget) => time.format(DEFAULT_LAYOUT, budget)],
+  ['UTC', (time) => time.utc()],
+  ['Local', (time) => time.local()],
+  ['Unix', (time) => time.unix()],
+  ['UnixNano', (time) => time.unixNano()],
+  ['Year', (time) => BigInt(time.parts().year)],
+  ['Month', (time) => time.parts().monthName],
+  ['Day', (time) => BigInt(time.parts().day)],
+  ['Weekday', (time) => time.parts().weekday],
+  ['YearDay', (time) => BigInt(time.parts().yearDay)],
+  ['Hour', (time) => BigInt(time.parts().hour)],
+  ['Minute', (time) => BigInt(time.parts().minute)],
+  ['Second', (time) => BigInt(time.parts().second)],
+  ['Nanosecond', (time) => BigInt(time.parts().nanosecond)],
 ])
 
 /**
@@ -49,18 +49,18 @@ export function memberOf(value: Value, name: string, values: readonly Value[], b
 }
 
 export function entryOf(map: ReadonlyMap<string, Value>, name: string, budget: RenderBudget): Value {
-  budget.scan(name.length)
+  budget.chargeScan(name.length)
   const found = map.get(name)
   return found === undefined ? MISSING : found
 }
 
-function methodOf(moment: GoTime, name: string, values: readonly Value[], budget: RenderBudget): Value {
+function methodOf(time: GoTime, name: string, values: readonly Value[], budget: RenderBudget): Value {
   const method = METHODS.get(name)
   if (method === undefined) throw new FunctionError(`can't evaluate field ${name} in type time.Time`)
   const definition: TemplateFunction = {
     parameters: name === 'Format' ? ['string'] : [],
-    reads: 'closely',
-    run: (checked) => method(moment, checked, budget),
+    argumentCost: 'perCharacter',
+    run: (checked) => method(time, checked, budget),
   }
   checkArgumentCount(name, definition, values.length)
   budget.spend(METHOD_STEPS)

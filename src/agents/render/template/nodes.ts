@@ -32,10 +32,10 @@ export type Operand = SourceSpan &
 interface NumberLiteral {
   readonly kind: 'number'
   /** Undefined if the number is not an integer. */
-  readonly whole: bigint | undefined
+  readonly integer: bigint | undefined
   readonly float: number
   /** The number has a decimal point or an exponent. It is a float unless the parameter's type requires an integer. */
-  readonly looksFloat: boolean
+  readonly isFloatLiteral: boolean
 }
 
 export interface PipelineCommand extends SourceSpan {
@@ -46,7 +46,7 @@ export interface Pipeline extends SourceSpan {
   /** The variables that are declared or assigned, with their `$`. */
   readonly targets: readonly string[]
   /** `=` rather than `:=`. */
-  readonly assigns: boolean
+  readonly isAssignment: boolean
   readonly commands: readonly PipelineCommand[]
 }
 
@@ -65,7 +65,7 @@ export interface Branch extends SourceSpan {
   readonly pipeline: Pipeline
   readonly body: StatementList
   /** Undefined if there is no `{{else}}`. */
-  readonly otherwise: StatementList | undefined
+  readonly elseBody: StatementList | undefined
 }
 
 /** The parsed contents of one file. */
@@ -75,7 +75,7 @@ export interface ParsedTemplate {
   /** The top-level statements. */
   readonly main: StatementList
   /** `{{define}}` and `{{block}}`, by name. */
-  readonly defined: ReadonlyMap<string, StatementList>
+  readonly definitions: ReadonlyMap<string, StatementList>
 }
 
 /** Line from 1, column in UTF-8 bytes from 0, as Go counts. */

@@ -14,7 +14,7 @@ import { TokenReader } from './token-reader.ts'
 const DEPTH_MAX = 200
 
 /** The token that ended a list of statements. */
-type Ending = { readonly word: 'end' | 'end of file' } | { readonly word: 'else'; readonly at: number }
+type Terminator = { readonly word: 'end' | 'end of file' } | { readonly word: 'else'; readonly at: number }
 
 /**
  * Parses one file.
@@ -33,7 +33,7 @@ class TemplateParser {
   readonly #pipelines: PipelineParser
   readonly #defined = new Map<string, StatementList>()
   #depth = 0
-  #ranges = 0
+  #rangeDepth = 0
 
   constructor(file: string, source: string, isFunction: IsFunctionName) {
     this.#file = file
@@ -43,16 +43,16 @@ class TemplateParser {
   }
 
   run(): ParsedTemplate {
-    const { body, ending } = this.#body('top')
-    if (ending.word !== 'end of file') throw this.#reader.error(`unexpected {{${ending.word}}}`)
-    return { file: this.#file, source: this.#source, main: body, defined: this.#defined }
+    const { body, terminator } = this.#body('top')
+    if (terminator.word !== 'end of file') throw this.#reader.error(`unexpected {{${terminator.word}}}`)
+    return { file: this.#file, source: this.#source, main: body, definitions: this.#defined }
   }
 
   /**
    * Parses statements up to `{{end}}`, `{{else` or the end of the file. The keyword is consumed, but the closing delimiter after `else` is
    * not.
    */
-  #body(place: 'top' | 'inner'): { readonly body: StatementList; readonly ending: Ending } {
+  #body(place: 'top' | 'inner'): { readonly body: StatementList; readonly terminator: Terminator } {
     const body: Statement[] = []
     while (true) {
       const token = this.#reader.next()
@@ -62,17 +62,17 @@ class TemplateParser {
       }
       if (token.kind === 'end') {
         if (place === 'inner') throw this.#reader.error('unexpected EOF')
-        return { body, ending: { word: 'end of file' } }
+        return { body, terminator: { word: 'end of file' } }
       }
       const first = this.#reader.peek()
       if (first.kind === 'word' && first.text === 'end') {
         this.#reader.next()
         this.#reader.expect('close', 'end')
-        return { body, ending: { word: 'end' } }
+        return { body, terminator: { word: 'end' } }
       }
       if (first.kind === 'word' && first.text === 'else') {
         this.#reader.next()
-        return { body, ending: { word: 'else', at: token.at } }
+        return { body, terminator: { word: 'else', at: token.at } }
       }
       const statement = this.#statement(token, place)
       if (statement !== undefined) body.push(statement)
@@ -103,7 +103,7 @@ class TemplateParser {
         case 'continue':
           this.#reader.next()
           this.#reader.expect('close', word.text)
-          if (this.#ranges === 0) throw this.#reader.error(`{{${word.text}}} outside {{range}}`)
+          if (this.#rangeDepth === 0) throw this.#reader.error(`{{${word.text}}} outside {{range}}`)
           return { kind: word.text }
       }
     }
@@ -114,16 +114,16 @@ class TemplateParser {
     this.#enterNesting()
     const variables = this.#pipelines.mark()
     const pipeline = this.#pipelines.pipeline(kind, 'close', kind === 'range')
-    if (kind === 'range') this.#ranges += 1
-    const { body, ending } = this.#body('inner')
-    if (kind === 'range') this.#ranges -= 1
-    const otherwise = ending.word === 'else' ? this.#otherwise(kind, ending.at) : undefined
+    if (kind === 'range') this.#rangeDepth += 1
+    const { body, terminator } = this.#body('inner')
+    if (kind === 'range') this.#rangeDepth -= 1
+    const elseBody = terminator.word === 'else' ? this.#elseBody(kind, terminator.at) : undefined
     this.#pipelines.popTo(variables)
     this.#depth -= 1
-    return { kind, pipeline, body, otherwise, at, end: this.#reader.at }
+    return { kind, pipeline, body, elseBody, at, end: this.#reader.at }
   }
 
-  #otherwise(kind: Branch['kind'], at: number): StatementList {
+  #elseBody(kind: Branch['kind'], at: number): StatementList {
     const word = this.#reader.peek()
     if (word.kind === 'word' && (word.text === 'if' || word.text === 'with') && kind !== 'range') {
       if (kind !== word.text) throw this.#reader.error(`unexpected {{else ${word.text}}} in {{${kind}}}`)
@@ -132,8 +132,8 @@ class TemplateParser {
       return [this.#branch(word.text, at)]
     }
     this.#reader.expect('close', 'else')
-    const { body, ending } = this.#body('inner')
-    if (ending.word !== 'end') throw this.#reader.error(`expected end; found {{${ending.word}}}`)
+    const { body, terminator } = this.#body('inner')
+    if (terminator.word !== 'end') throw this.#reader.error(`expected end; found {{${terminator.word}}}`)
     return body
   }
 
@@ -165,13 +165,13 @@ class TemplateParser {
   /** Parses and stores the body of a definition, which cannot see the surrounding variables. */
   #parseDefinition(name: string): void {
     this.#enterNesting()
-    const ranges = this.#ranges
-    this.#ranges = 0
+    const ranges = this.#rangeDepth
+    this.#rangeDepth = 0
     const outer = this.#pipelines.enter()
-    const { body, ending } = this.#body('inner')
-    if (ending.word !== 'end') throw this.#reader.error(`unexpected {{${ending.word}}} in define clause`)
+    const { body, terminator } = this.#body('inner')
+    if (terminator.word !== 'end') throw this.#reader.error(`unexpected {{${terminator.word}}} in define clause`)
     this.#pipelines.leave(outer)
-    this.#ranges = ranges
+    this.#rangeDepth = ranges
     this.#depth -= 1
     const before = this.#defined.get(name)
     if (before !== undefined && !isBlank(body) && !isBlank(before)) {

@@ -49,9 +49,9 @@ export class PipelineParser {
   }
 
   /** Consumes a pipeline and its closing token. @param context Names the construct in error messages. @throws TemplateSyntaxError */
-  pipeline(context: string, end: 'close' | 'right', isRange: boolean): Pipeline {
+  pipeline(context: string, end: 'close' | 'rightParen', isRange: boolean): Pipeline {
     const { at } = this.#reader.peek()
-    const { targets, assigns } = this.#targets(context, isRange)
+    const { targets, isAssignment } = this.#targets(context, isRange)
     const commands: PipelineCommand[] = []
     while (true) {
       const token = this.#reader.peek()
@@ -68,25 +68,25 @@ export class PipelineParser {
         throw this.#reader.error(`non executable command in pipeline stage ${at + 2}`)
       }
     })
-    return { targets, assigns, commands, at, end: commands.at(-1)?.end ?? at }
+    return { targets, isAssignment, commands, at, end: commands.at(-1)?.end ?? at }
   }
 
-  #targets(context: string, isRange: boolean): { readonly targets: readonly string[]; readonly assigns: boolean } {
+  #targets(context: string, isRange: boolean): { readonly targets: readonly string[]; readonly isAssignment: boolean } {
     const first = this.#reader.peek()
     const operator = this.#reader.peek(1)
-    if (first.kind !== 'variable') return { targets: [], assigns: false }
+    if (first.kind !== 'variable') return { targets: [], isAssignment: false }
     if (operator.kind === 'comma') {
       this.#reader.next()
       this.#reader.next()
       if (!isRange) throw this.#reader.error(`too many declarations in ${context}`)
       const second = this.#reader.expect('variable', context)
       const declares = this.#isDeclaration(context)
-      return { targets: this.#declare([first, second], declares), assigns: !declares }
+      return { targets: this.#declare([first, second], declares), isAssignment: !declares }
     }
-    if (operator.kind !== 'declare' && operator.kind !== 'assign') return { targets: [], assigns: false }
+    if (operator.kind !== 'declare' && operator.kind !== 'assign') return { targets: [], isAssignment: false }
     this.#reader.next()
     const declares = this.#isDeclaration(context)
-    return { targets: this.#declare([first], declares), assigns: !declares }
+    return { targets: this.#declare([first], declares), isAssignment: !declares }
   }
 
   #isDeclaration(context: string): boolean {
@@ -103,7 +103,7 @@ export class PipelineParser {
     return tokens.map(({ text }) => text)
   }
 
-  #command(context: string, end: 'close' | 'right'): PipelineCommand {
+  #command(context: string, end: 'close' | 'rightParen'): PipelineCommand {
     const { at } = this.#reader.peek()
     const operands: Operand[] = []
     while (true) {
@@ -177,17 +177,17 @@ export class PipelineParser {
         return { kind: 'string', value: text, at, end }
       case 'char': {
         this.#reader.next()
-        const whole = BigInt(text.codePointAt(0) ?? 0)
-        return { kind: 'number', whole, float: Number(whole), looksFloat: false, at, end }
+        const integer = BigInt(text.codePointAt(0) ?? 0)
+        return { kind: 'number', integer, float: Number(integer), isFloatLiteral: false, at, end }
       }
       case 'number':
         this.#reader.next()
         return this.#number(token)
-      case 'left': {
+      case 'leftParen': {
         this.#reader.next()
         this.#depth += 1
         if (this.#depth > DEPTH_MAX) throw this.#reader.error(`parentheses nest deeper than ${DEPTH_MAX}`)
-        const pipeline = this.pipeline('parenthesized pipeline', 'right', false)
+        const pipeline = this.pipeline('parenthesized pipeline', 'rightParen', false)
         this.#depth -= 1
         return { kind: 'group', pipeline, at, end: this.#reader.at }
       }
@@ -208,19 +208,19 @@ export class PipelineParser {
   #number({ text, at, end }: TemplateToken): Operand {
     const digits = text.replace(/^[+-]/, '')
     const minus = text.startsWith('-')
-    const whole = parseInteger(digits)
-    if (whole !== undefined) {
-      if (whole > INT_MAX || (whole === INT_MAX && !minus)) throw this.#reader.error('integer overflow')
-      const value = minus ? -whole : whole
-      return { kind: 'number', whole: value, float: Number(value), looksFloat: false, at, end }
+    const integer = parseInteger(digits)
+    if (integer !== undefined) {
+      if (integer > INT_MAX || (integer === INT_MAX && !minus)) throw this.#reader.error('integer overflow')
+      const value = minus ? -integer : integer
+      return { kind: 'number', integer: value, float: Number(value), isFloatLiteral: false, at, end }
     }
     const float = Number(text.replaceAll('_', ''))
     if (!Number.isFinite(float)) throw this.#reader.error(`illegal number syntax: "${text}"`)
     return {
       kind: 'number',
-      whole: Number.isInteger(float) ? BigInt(float) : undefined,
+      integer: Number.isInteger(float) ? BigInt(float) : undefined,
       float,
-      looksFloat: true,
+      isFloatLiteral: true,
       at,
       end,
     }

@@ -44,7 +44,7 @@ export class PipelineRunner {
    * Evaluates a pipeline, and assigns the result to its variables. @throws TemplateFailedError; FunctionError if the position is that of
    * the whole statement.
    */
-  value(pipeline: Pipeline, dot: Value): Value {
+  evaluate(pipeline: Pipeline, dot: Value): Value {
     let value: Value | undefined
     for (const command of pipeline.commands) {
       const piped = value
@@ -58,9 +58,9 @@ export class PipelineRunner {
   }
 
   /** Declares or assigns one of the pipeline's variables. */
-  bind({ assigns }: Pipeline, name: string, value: Value): void {
+  bind({ isAssignment }: Pipeline, name: string, value: Value): void {
     this.#budget.spend(OPERAND_STEPS)
-    if (assigns) this.#variables.assign(name, value)
+    if (isAssignment) this.#variables.assign(name, value)
     else this.#variables.declare(name, value)
   }
 
@@ -92,7 +92,7 @@ export class PipelineRunner {
         // `(eq .a "x") or (eq .a "y")`: Go before 1.14, and so confd 0.16, evaluated only the first parentheses.
         if (rest.length > 0 || piped !== undefined)
           throw this.errorAt(command, 'parentheses take no arguments: write the function first, as in or (…) (…)')
-        return this.value(first.pipeline, dot)
+        return this.evaluate(first.pipeline, dot)
     }
     if (rest.length > 0 || piped !== undefined) {
       throw this.errorAt(command, `can't give argument to non-function ${this.#textOf(first)}`)
@@ -174,11 +174,11 @@ export class PipelineRunner {
         return operand.value
       case 'number':
         if (type === 'int') {
-          if (operand.whole === undefined)
+          if (operand.integer === undefined)
             throw this.errorAt(operand, `expected integer; found ${this.#textOf(operand)}`)
-          return operand.whole
+          return operand.integer
         }
-        return operand.looksFloat || operand.whole === undefined ? operand.float : operand.whole
+        return operand.isFloatLiteral || operand.integer === undefined ? operand.float : operand.integer
       case 'field':
         return this.#chain(dot, operand.names, operand, [], dot, undefined)
       case 'variable':
@@ -189,7 +189,7 @@ export class PipelineRunner {
         return this.#call(operand.name, operand, [], dot, undefined)
       case 'group': {
         const { pipeline } = operand
-        return this.value(pipeline, dot)
+        return this.evaluate(pipeline, dot)
       }
     }
   }

@@ -31,7 +31,7 @@ interface FormatSpec {
   readonly plus: boolean
   readonly sharp: boolean
   /** Print the names of fields (`%+v`). */
-  readonly named: boolean
+  readonly showsFieldNames: boolean
   readonly space: boolean
   readonly zero: boolean
   readonly width: number | undefined
@@ -62,7 +62,7 @@ export function sprintln(values: readonly Value[], budget: RenderBudget): string
 /** Go's Sprintf. @throws FunctionError where Go would write an error marker, such as `%!d(string=x)`, into the file. */
 export function sprintf([first, ...values]: readonly Value[], budget: RenderBudget): string {
   const format = String(first)
-  budget.scan(format.length)
+  budget.chargeScan(format.length)
   let used = 0
   const number = (text: string | undefined): number | undefined => {
     if (text !== '*') return text === undefined ? undefined : Math.min(Number(text), WIDTH_MAX)
@@ -105,7 +105,7 @@ function parseSpec(verb: string, flags: string, width: number | undefined, preci
     minus,
     // With %v, a plus selects field names instead of signs.
     plus: flags.includes('+') && verb !== 'v',
-    named: flags.includes('+') && verb === 'v',
+    showsFieldNames: flags.includes('+') && verb === 'v',
     sharp: flags.includes('#'),
     space: flags.includes(' '),
     zero: flags.includes('0') && !minus,
@@ -115,8 +115,8 @@ function parseSpec(verb: string, flags: string, width: number | undefined, preci
 }
 
 function formatValue(value: Value, spec: FormatSpec, budget: RenderBudget): string {
-  if (spec.verb !== 'T') return printWith(value, (one) => formatScalar(one, spec, budget), spec.named, budget)
-  budget.scan(budget.sizeOf(value))
+  if (spec.verb !== 'T') return printWith(value, (one) => formatScalar(one, spec, budget), spec.showsFieldNames, budget)
+  budget.chargeScan(budget.sizeOf(value))
   return formatText(typeName(value), { ...spec, verb: 's', precision: undefined }, budget)
 }
 
@@ -149,8 +149,8 @@ function formatNumeral({ text, value }: Numeral, spec: FormatSpec, budget: Rende
 
 function formatText(text: string, spec: FormatSpec, budget: RenderBudget): string {
   // A plain `%s` does not scan the text, so that appending to a long string does not cost its whole length.
-  if (spec.width !== undefined || spec.precision !== undefined || spec.sharp) budget.scan(text.length)
-  const cut = spec.precision === undefined ? text : text.slice(0, firstChars(text, spec.precision).end)
+  if (spec.width !== undefined || spec.precision !== undefined || spec.sharp) budget.chargeScan(text.length)
+  const cut = spec.precision === undefined ? text : text.slice(0, countCodePoints(text, spec.precision).end)
   switch (spec.verb) {
     case 'v':
       return pad(spec.sharp ? quoted(text, budget) : cut, spec)
@@ -181,20 +181,20 @@ function hexOf(text: string, { verb, space, sharp, precision }: FormatSpec, budg
   return (sharp ? `0${verb}` : '') + hex.slice(space ? 1 : 0, end)
 }
 
-/** Counts the code points of the text, up to `most`, and returns the index after the last one. */
-function firstChars(text: string, most: number): { readonly count: number; readonly end: number } {
+/** Counts the code points of the text, up to `max`, and returns the index after the last one. */
+function countCodePoints(text: string, max: number): { readonly count: number; readonly end: number } {
   let count = 0
   let end = 0
-  for (; count < most && end < text.length; count += 1) end += (text.codePointAt(end) as number) > 0xffff ? 2 : 1
+  for (; count < max && end < text.length; count += 1) end += (text.codePointAt(end) as number) > 0xffff ? 2 : 1
   return { count, end }
 }
 
 function formatInteger(value: bigint, given: FormatSpec): string {
   // If there is a precision, it determines the leading zeros, and the 0 flag is ignored.
   const spec = { ...given, zero: given.zero && given.precision === undefined }
-  const digits = (base: number, mark: string): string => {
+  const digits = (base: number, basePrefix: string): string => {
     const plain = (value < 0n ? -value : value).toString(base).padStart(spec.precision ?? 0, '0')
-    return signed(value < 0n, `${spec.sharp ? mark : ''}${plain}`, spec)
+    return withSign(value < 0n, `${spec.sharp ? basePrefix : ''}${plain}`, spec)
   }
   switch (spec.verb) {
     case 'v':
@@ -205,7 +205,7 @@ function formatInteger(value: bigint, given: FormatSpec): string {
     case 'o':
       return digits(8, '0')
     case 'O':
-      return signed(value < 0n, `0o${(value < 0n ? -value : value).toString(8)}`, spec)
+      return withSign(value < 0n, `0o${(value < 0n ? -value : value).toString(8)}`, spec)
     case 'x':
       return digits(16, '0x')
     case 'X':
@@ -242,22 +242,22 @@ function formatFloat(value: number, spec: FormatSpec, budget: RenderBudget): str
   switch (spec.verb) {
     case 'v':
     case 'g':
-      return signed(minus, generalForm(absolute, spec.precision), spec)
+      return withSign(minus, generalForm(absolute, spec.precision), spec)
     case 'G':
-      return signed(minus, generalForm(absolute, spec.precision).toUpperCase(), spec)
+      return withSign(minus, generalForm(absolute, spec.precision).toUpperCase(), spec)
     case 'e':
-      return signed(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
+      return withSign(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
     case 'E':
-      return signed(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)).toUpperCase(), spec)
+      return withSign(minus, exponentForm(absolute, Math.min(spec.precision ?? 6, 100)).toUpperCase(), spec)
     case 'f':
     case 'F':
-      return signed(minus, fixedForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
+      return withSign(minus, fixedForm(absolute, Math.min(spec.precision ?? 6, 100)), spec)
     default:
       return throwBadVerb(value, spec)
   }
 }
 
-function signed(minus: boolean, digits: string, spec: FormatSpec): string {
+function withSign(minus: boolean, digits: string, spec: FormatSpec): string {
   const sign = minus ? '-' : spec.plus ? '+' : spec.space ? ' ' : ''
   if (spec.zero && spec.width !== undefined) return sign + digits.padStart(spec.width - sign.length, '0')
   return pad(sign + digits, { ...spec, zero: false })
@@ -265,7 +265,7 @@ function signed(minus: boolean, digits: string, spec: FormatSpec): string {
 
 function pad(text: string, spec: FormatSpec): string {
   const { width = 0 } = spec
-  const missing = width - firstChars(text, width).count
+  const missing = width - countCodePoints(text, width).count
   if (missing <= 0) return text
   if (spec.minus) return text + ' '.repeat(missing)
   return (spec.zero ? '0' : ' ').repeat(missing) + text

@@ -26,7 +26,7 @@ export class StepBudget {
   }
 
   /** Spends the cost of one pass over this many characters. */
-  scan(chars: number): void {
+  chargeScan(chars: number): void {
     this.spend(chars / CHARS_PER_STEP)
   }
 }

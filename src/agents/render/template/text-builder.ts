@@ -53,7 +53,7 @@ export class TextBuilder {
     const mayLink = this.#chars >= LINKED_CHARS_MIN && this.#joined.length === 0
     const at = mayLink ? pieces.findIndex(({ length }) => sizeClass(length) === sizeClass(this.#chars)) : -1
     const kept = pieces[at]
-    this.#budget.scan(this.#chars - (kept?.length ?? 0))
+    this.#budget.chargeScan(this.#chars - (kept?.length ?? 0))
     if (kept === undefined) return pieces.join('')
     return detachString(pieces.slice(0, at).join('')) + kept + detachString(pieces.slice(at + 1).join(''))
   }

@@ -103,7 +103,7 @@ export function isTrue(value: Value): boolean {
 /** Go's `len`, which counts the bytes of a string. @throws FunctionError if the value has no length. */
 export function lengthOf(value: Value, steps: StepBudget): number {
   if (typeof value === 'string') {
-    steps.scan(value.length)
+    steps.chargeScan(value.length)
     return Buffer.byteLength(value)
   }
   if (isMap(value)) return value.size
@@ -129,16 +129,16 @@ export function sortedKeys(map: ReadonlyMap<string, Value>, steps: StepBudget): 
 export function sortTexts(texts: string[], steps?: StepBudget): string[] {
   const rounds = Math.log2(texts.length + 1)
   steps?.spend((rounds * texts.length) / 2)
-  steps?.scan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
+  steps?.chargeScan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
   // JavaScript's own order is much faster.
-  return texts.some((text) => HIGH_UNIT.test(text)) ? texts.sort(compareBytes) : texts.sort()
+  return texts.some((text) => HIGH_CODE_UNIT.test(text)) ? texts.sort(compareBytes) : texts.sort()
 }
 
 /** Compares by UTF-8 bytes, as Go does. UTF-16 order would put characters beyond the Basic Multilingual Plane before some within it. */
 export function compareBytes(a: string, b: string): number {
   // Both orders agree unless both texts have characters from the surrogates upwards.
-  if (HIGH_UNIT.test(a) && HIGH_UNIT.test(b)) return Buffer.compare(Buffer.from(a), Buffer.from(b))
+  if (HIGH_CODE_UNIT.test(a) && HIGH_CODE_UNIT.test(b)) return Buffer.compare(Buffer.from(a), Buffer.from(b))
   return a < b ? -1 : Number(a !== b)
 }
 
-const HIGH_UNIT = /[\ud800-\uffff]/
+const HIGH_CODE_UNIT = /[\ud800-\uffff]/

@@ -41,7 +41,7 @@ export class TemplateVariables {
   }
 
   declare(name: string, value: Value): void {
-    this.#budget.scan(name.length)
+    this.#budget.chargeScan(name.length)
     this.#budget.holdBytes(VARIABLE_BYTES)
     this.#budget.hold(value)
     this.#scope.declare(name, value)
@@ -60,7 +60,7 @@ export class TemplateVariables {
 
   /** The parser has seen a declaration, but it may not have been executed: `{{if .}}{{$x := 1}}{{else}}{{$x}}{{end}}`. */
   #find(name: string): Variable<Value> {
-    this.#budget.scan(name.length)
+    this.#budget.chargeScan(name.length)
     const variable = this.#scope.find(name)
     if (variable === undefined) throw new FunctionError(`undefined variable: ${name}: declare it before this action`)
     return variable

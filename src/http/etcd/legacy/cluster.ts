@@ -12,7 +12,7 @@ import type { RouteContext } from '../../routing/context.ts'
 import { FOR_ANYONE, FOR_ROOT } from '../../routing/declarations.ts'
 import { HttpError, Rejection } from '../../routing/errors.ts'
 import { replyNotFound, replyWith } from '../../routing/reply.ts'
-import { auditMembers } from '../members.ts'
+import { auditMemberChange } from '../members.ts'
 
 /** The defaults of etcd 0.4. muster never removes members automatically. */
 const CONFIG = '{"activeSize":9,"removeDelay":1800,"syncInterval":5}'
@@ -48,7 +48,7 @@ export async function legacyClusterRoutes(app: FastifyInstance, { member, audit 
     const result = await new Promise<MembershipChangeResult>((done) =>
       member.memberChanges.remove(found.id, done, request.permit.authorize),
     )
-    auditMembers(audit, request, 'removed', result, { name: found.id })
+    auditMemberChange(audit, request, 'removed', result, { name: found.id })
     if (!result.ok && result.reason === 'denied') throw new Rejection('unauthorized')
     if (!result.ok) throw new HttpError(500, 'Internal Server Error')
     return ''

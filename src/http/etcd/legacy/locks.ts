@@ -1,5 +1,5 @@
 /**
- * The locks of etcd 0.4. A lock is a queue of in-order keys, and the first key holds it. Each key is a client's place in the queue.
+ * The locks of etcd 0.4. A lock is a queue of in-order keys, one entry for each client. The client of the first entry holds the lock.
  *
  * There is no state in memory: a lock consists only of its keys, and an abandoned key expires with its TTL. `modules.ts` handles the HTTP
  * requests.
@@ -14,13 +14,13 @@ import type { AccessDenial, Permit } from '../../access/permit.ts'
 import type { ClientSocket } from '../../clients/client-table.ts'
 import type { SharedLimit } from '../../clients/shared-limit.ts'
 import type { ClusterRefusal, ClusterWriteResult, MemberPort } from '../../ports.ts'
-import { firstPlace, numberOf, positionOf } from './queue.ts'
+import { entryIndexOf, firstEntry, positionOf } from './queue.ts'
 
 /** The directory of all locks. It is hidden, like all of etcd's internal keys. */
 export const LOCKS_DIRECTORY = '/_etcd/mod/lock'
-/** The value of a place whose client gave none. */
+/** The value of a queue entry whose client gave none. */
 const NO_VALUE = '-'
-/** The minimum interval between refreshes of a waiting place, since each refresh is a write. */
+/** The minimum interval between refreshes of a waiting entry, since each refresh is a write. */
 const KEEP_ALIVE_MS_MIN = 500
 /** The longest delay of a timer, about 25 days. Longer timeouts are capped to it. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -30,7 +30,7 @@ export type LockResult =
   | { readonly kind: 'done'; readonly text: string }
   /** A store error, a cluster failure or an access denial. */
   | { readonly kind: 'failed'; readonly error: CommandFailure | ClusterRefusal | AccessDenial }
-  /** The place no longer exists, or the wait has timed out. `why` is the message for the client. */
+  /** The queue entry no longer exists, or the wait has timed out. `why` is the message for the client. */
   | { readonly kind: 'lost'; readonly why: string }
   /** A limit of this member is reached. */
   | { readonly kind: 'full'; readonly limit: 'locksMax' | 'watchersMax' }
@@ -38,23 +38,23 @@ export type LockResult =
 export interface AcquireRequest {
   /** The lock's directory. */
   readonly directory: string
-  /** Empty for no value. If a place with this value already exists, it is reused. */
+  /** Empty for no value. If a queue entry with this value already exists, it is reused. */
   readonly value: string
-  /** 0 means that the place never expires. */
+  /** 0 means that the queue entry never expires. */
   readonly ttlSeconds: number
   /** How long to wait. If undefined, the request waits until the client disconnects. */
   readonly waitMsMax: number | undefined
   /** Aborted when the client disconnects or the member stops. */
   readonly signal: AbortSignal
-  /** Called once if the request has to wait behind another place. */
+  /** Called once if the request has to wait behind another entry. */
   readonly onQueued: () => void
   readonly permit: Permit
-  readonly peer: ClientSocket
+  readonly socket: ClientSocket
 }
 
 type WaitResult = { readonly kind: 'acquired' } | Exclude<LockResult, { readonly kind: 'done' }>
 
-const ENDED = { kind: 'lost', why: 'waiting ended before the lock was acquired' } as const
+const WAIT_ENDED = { kind: 'lost', why: 'waiting ended before the lock was acquired' } as const
 
 /** The lock operations on one member. */
 export class Locks {
@@ -67,17 +67,17 @@ export class Locks {
     this.#waiterLimit = waiterLimit
   }
 
-  /** Takes a place in the queue and waits until it is first. On success, `text` is the number of the place. */
+  /** Adds an entry to the queue and waits until it is first. On success, `text` is the entry's index. */
   async acquire(request: AcquireRequest): Promise<LockResult> {
-    if (!this.#waiterLimit.tryAcquire(request.peer)) return { kind: 'full', limit: 'locksMax' }
+    if (!this.#waiterLimit.tryAcquire(request.socket)) return { kind: 'full', limit: 'locksMax' }
     try {
       return await this.#acquire(request)
     } finally {
-      this.#waiterLimit.release(request.peer)
+      this.#waiterLimit.release(request.socket)
     }
   }
 
-  /** Sets a new TTL on the place with this `index` or `value`. */
+  /** Sets a new TTL on the queue entry with this `index` or `value`. */
   async renew(
     directory: string,
     index: string,
@@ -85,29 +85,29 @@ export class Locks {
     ttlSeconds: number,
     permit: Permit,
   ): Promise<LockResult> {
-    const place = await this.#find(directory, index, value, permit)
-    if ('kind' in place) return place
-    const newValue = value === '' ? (place.value ?? '') : value
+    const entry = await this.#find(directory, index, value, permit)
+    if ('kind' in entry) return entry
+    const newValue = value === '' ? (entry.value ?? '') : value
     const ttl = this.#ttl(ttlSeconds)
     return toLockResult(
-      await this.#write({ kind: 'update', path: place.key, value: newValue, ttl, refresh: false }, permit),
+      await this.#write({ kind: 'update', path: entry.key, value: newValue, ttl, refresh: false }, permit),
     )
   }
 
-  /** Deletes the place with this `index` or `value`. */
+  /** Deletes the queue entry with this `index` or `value`. */
   async release(directory: string, index: string, value: string, permit: Permit): Promise<LockResult> {
-    const place = await this.#find(directory, index, value, permit)
-    if ('kind' in place) return place
-    return toLockResult(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, permit))
+    const entry = await this.#find(directory, index, value, permit)
+    if ('kind' in entry) return entry
+    return toLockResult(await this.#write({ kind: 'delete', path: entry.key, dir: false, recursive: false }, permit))
   }
 
-  /** Returns the number or the value of the place that holds the lock, or an empty text if the lock is free. */
+  /** Returns the index or the value of the entry that holds the lock, or an empty text if the lock is free. */
   async holder(directory: string, field: 'index' | 'value', permit: Permit): Promise<LockResult> {
     const queue = await this.#readQueue(directory, permit)
     if ('kind' in queue) return queue
-    const first = firstPlace(queue, () => true)
+    const first = firstEntry(queue, () => true)
     if (first === undefined) return { kind: 'done', text: '' }
-    return { kind: 'done', text: field === 'index' ? numberOf(first.key) : (first.value ?? '') }
+    return { kind: 'done', text: field === 'index' ? entryIndexOf(first.key) : (first.value ?? '') }
   }
 
   async #acquire(request: AcquireRequest): Promise<LockResult> {
@@ -117,8 +117,8 @@ export class Locks {
       if ('kind' in queue) {
         if (queue.kind !== 'failed' || !('code' in queue.error)) return queue
       } else {
-        const mine = firstPlace(queue, (place) => place.value === value)
-        if (mine !== undefined) return this.#awaitLock(request, mine.key)
+        const existing = firstEntry(queue, (entry) => entry.value === value)
+        if (existing !== undefined) return this.#awaitLock(request, existing.key)
       }
     }
     const ttl = this.#ttl(request.ttlSeconds)
@@ -130,13 +130,13 @@ export class Locks {
     if (!created.ok) return { kind: 'failed', error: created }
     const { key } = created.event.node
     const result = await this.#awaitLock(request, key)
-    // The client is no longer waiting and does not know the place's number, so delete the place.
+    // The client is no longer waiting and does not have the entry's index, so delete the entry.
     if (result.kind !== 'done')
       await new Promise((done) => permit.rollBack({ kind: 'delete', path: key, dir: false, recursive: false }, done))
     return result
   }
 
-  /** Waits until the place at `key` is the first. */
+  /** Waits until the entry at `key` is the first. */
   async #awaitLock(request: AcquireRequest, key: string): Promise<LockResult> {
     const { directory, ttlSeconds, waitMsMax, signal, permit } = request
     const isBehind = typeof positionOf(this.#member.store.tree.find(directory), key) === 'object'
@@ -144,29 +144,29 @@ export class Locks {
     const timeout = waitMsMax === undefined ? undefined : AbortSignal.timeout(Math.min(waitMsMax, TIMER_MS_MAX))
     const stop = timeout === undefined ? signal : AbortSignal.any([signal, timeout])
     const stopKeepAlive = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds, permit)
-    let waited: WaitResult
+    let waitResult: WaitResult
     try {
-      waited = await this.#wait(directory, key, stop)
+      waitResult = await this.#wait(directory, key, stop)
     } finally {
       stopKeepAlive?.()
     }
-    if (waited.kind !== 'acquired') return waited
-    if (signal.aborted) return ENDED
+    if (waitResult.kind !== 'acquired') return waitResult
+    if (signal.aborted) return WAIT_ENDED
     if (!permit.isValid()) return { kind: 'failed', error: { ok: false, denied: permit.caller } }
     if (ttlSeconds !== 0) {
       const refreshed = await this.#refresh(key, ttlSeconds, permit)
       if (!refreshed.ok) return { kind: 'failed', error: refreshed }
     }
-    return { kind: 'done', text: numberOf(key) }
+    return { kind: 'done', text: entryIndexOf(key) }
   }
 
-  /** Refreshes a place twice per TTL, one refresh at a time. Returns a function that stops the refreshing. */
+  /** Refreshes an entry twice per TTL, one refresh at a time. Returns a function that stops the refreshing. */
   #keepAlive(key: string, ttlSeconds: number, permit: Permit): () => void {
-    const aliveMs = Math.min(Math.max(KEEP_ALIVE_MS_MIN, ttlSeconds * 500), TIMER_MS_MAX)
+    const refreshIntervalMs = Math.min(Math.max(KEEP_ALIVE_MS_MIN, ttlSeconds * 500), TIMER_MS_MAX)
     let timer: NodeJS.Timeout | undefined
     let isStopped = false
     const scheduleNext = (): void => {
-      if (!isStopped) timer = setTimeout(refresh, aliveMs)
+      if (!isStopped) timer = setTimeout(refresh, refreshIntervalMs)
     }
     const refresh = (): void => {
       const command = this.#refreshCommand(key, ttlSeconds)
@@ -181,11 +181,11 @@ export class Locks {
 
   async #wait(directory: string, key: string, stop: AbortSignal): Promise<WaitResult> {
     for (;;) {
-      const place = positionOf(this.#member.store.tree.find(directory), key)
-      if (place === 'first') return { kind: 'acquired' }
-      if (place === 'gone') return { kind: 'lost', why: 'the place in the queue expired or was released' }
-      if (stop.aborted) return ENDED
-      const ended = await this.#nextChange([place.behind, key], stop)
+      const entry = positionOf(this.#member.store.tree.find(directory), key)
+      if (entry === 'first') return { kind: 'acquired' }
+      if (entry === 'gone') return { kind: 'lost', why: 'the place in the queue expired or was released' }
+      if (stop.aborted) return WAIT_ENDED
+      const ended = await this.#nextChange([entry.behind, key], stop)
       if (ended !== undefined) return ended
     }
   }
@@ -211,7 +211,7 @@ export class Locks {
             done()
             return true
           },
-          closed: () => done(ENDED),
+          onClosed: () => done(WAIT_ENDED),
         })
         watches.push(result)
         if (result.kind === 'full') {
@@ -222,13 +222,13 @@ export class Locks {
     })
   }
 
-  /** Finds the place with this `index` or `value`, after a quorum read. */
+  /** Finds the queue entry with this `index` or `value`, after a quorum read. */
   async #find(directory: string, index: string, value: string, permit: Permit): Promise<Node | LockResult> {
     const queue = await this.#readQueue(directory, permit)
     if ('kind' in queue) return queue
     const number = index.replace(/^0+(?=\d)/, '')
-    const place = firstPlace(queue, (each) => (index === '' ? each.value === value : numberOf(each.key) === number))
-    if (place !== undefined) return place
+    const entry = firstEntry(queue, (each) => (index === '' ? each.value === value : entryIndexOf(each.key) === number))
+    if (entry !== undefined) return entry
     const key = index === '' ? directory : `${directory}/${index}`
     return { kind: 'failed', error: this.#failure(ErrorCode.keyNotFound, key) }
   }
@@ -247,7 +247,7 @@ export class Locks {
     return { ok: false, code, cause, storeIndex: this.#member.store.storeIndex }
   }
 
-  /** A refresh triggers no watches, so the waiters behind this place do not wake up. */
+  /** A refresh triggers no watches, so the waiters behind this entry do not wake up. */
   #refresh(path: string, ttlSeconds: number, permit: Permit): Promise<ClusterWriteResult | AccessDenial> {
     return this.#write(this.#refreshCommand(path, ttlSeconds), permit)
   }

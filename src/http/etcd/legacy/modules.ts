@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../api.ts'
 import { cleanPath } from '../../../store/tree/path.ts'
 import type { Permit } from '../../access/permit.ts'
 import type { ClientSocket } from '../../clients/client-table.ts'
-import { endWithClient } from '../../connections/half-close.ts'
+import { closeOnClientEnd } from '../../connections/half-close.ts'
 import { KeyApiError } from '../../keys/key-api-error.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
 import { deniedResponse, failureResponse, overloadResponse } from '../../keys/responses.ts'
@@ -30,7 +30,7 @@ interface LockCall {
   readonly signal: AbortSignal
   readonly onQueued: () => void
   readonly permit: Permit
-  readonly peer: ClientSocket
+  readonly socket: ClientSocket
 }
 
 /** A missing or invalid parameter. */
@@ -47,7 +47,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
   // The body is read in a hook, because fastify does not parse the body of a GET. A body that is too long is ignored.
   app.addContentTypeParser('*', (_request, _payload, done) => done(null))
   app.addHook('preValidation', (request, _reply, done) => {
-    receiveBody(request, context.budget, (_error, body) => {
+    receiveBody(request, context.bodyBudget, (_error, body) => {
       request.body = body
       done()
     })
@@ -62,12 +62,12 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
     PUT: ({ directory, form, permit }) => {
       const ttlSeconds = parseSeconds(form.get('ttl'))
       if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Renew' }
-      const { index, value } = placeOf(form)
+      const { index, value } = entrySelectorOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Renew' }
       return locks.renew(directory, index, value, ttlSeconds, permit)
     },
     DELETE: ({ directory, form, permit }) => {
-      const { index, value } = placeOf(form)
+      const { index, value } = entrySelectorOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Release' }
       if (index !== '' && value !== '') return { code: ErrorCode.indexAndValue, cause: 'Release' }
       return locks.release(directory, index, value, permit)
@@ -90,7 +90,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
 
 function acquire(
   locks: Locks,
-  { directory, form, signal, onQueued, permit, peer }: LockCall,
+  { directory, form, signal, onQueued, permit, socket }: LockCall,
   value: string,
 ): Promise<LockResult> | ParameterError {
   const timeout = form.get('timeout') ?? ''
@@ -99,7 +99,7 @@ function acquire(
   const ttlSeconds = parseSeconds(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, signal, onQueued, permit, peer })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, signal, onQueued, permit, socket })
 }
 
 function registerModule(
@@ -117,25 +117,25 @@ function registerModule(
       if (refusal !== undefined) throw new KeyApiError(refusal.code, refusal.cause)
       // A lock consists of ordinary keys, so taking it requires write permission on them.
       const access = { key: directory, write: method !== 'GET', recursive: false }
-      const permit = guard.permit(
+      const permit = guard.createPermit(
         request.caller.may(access) ? request.caller : await guard.reidentifyAfterCatchUp(request.caller),
       )
       if (request.socket.destroyed) return
       if (!permit.require((caller) => caller.may(access)))
         return replyWith(reply, deniedResponse(member, permit.caller))
-      const client = new AbortController()
-      reply.raw.on('close', () => client.abort())
+      const disconnect = new AbortController()
+      reply.raw.on('close', () => disconnect.abort())
       // A disconnected client must not get a lock. A leader's PUT may also be a renewal, so a half-close ends it only if it has to wait.
-      if (method === 'POST') endWithClient(reply.raw)
-      const signal = AbortSignal.any([client.signal, closing])
+      if (method === 'POST') closeOnClientEnd(reply.raw)
+      const signal = AbortSignal.any([disconnect.signal, closing])
       const result = await serve({
         directory,
         form: formOf(request),
         permit,
-        peer: request.socket,
+        socket: request.socket,
         signal,
         onQueued: () => {
-          endWithClient(reply.raw)
+          closeOnClientEnd(reply.raw)
           guard.streams.track(reply.raw, permit)
         },
       })
@@ -158,7 +158,7 @@ function formOf(request: FastifyRequest): URLSearchParams {
   return new URLSearchParams(`${isForm ? decodeUtf8(bodyOf(request)) : ''}&${queryOf(request)}`)
 }
 
-function placeOf(form: URLSearchParams): { readonly index: string; readonly value: string } {
+function entrySelectorOf(form: URLSearchParams): { readonly index: string; readonly value: string } {
   return { index: form.get('index') ?? '', value: form.get('value') ?? '' }
 }
 

@@ -84,7 +84,7 @@ describe('the lock module', () => {
       events += 1
       return true
     }
-    store.watchers.watch({ path: key, recursive: false, stream: true, since: 0, deliver, closed: () => {} })
+    store.watchers.watch({ path: key, recursive: false, stream: true, since: 0, deliver, onClosed: () => {} })
     http.member.elapsedMs += 900
     await eventually('a sign of life', () => place()?.deadlineMs === http.member.elapsedMs + 1000)
     http.member.elapsedMs += 900

@@ -1,6 +1,6 @@
 /** Tests the wait queue of a lock, whose directory may also contain other keys. */
 import { expect, test } from 'vitest'
-import { firstPlace, numberOf, positionOf } from '../../../../src/http/etcd/legacy/queue.ts'
+import { entryIndexOf, firstEntry, positionOf } from '../../../../src/http/etcd/legacy/queue.ts'
 import type { Node } from '../../../../src/store/tree/node.ts'
 import { FakeMember } from '../../../support/fake-member.ts'
 
@@ -19,9 +19,9 @@ function lockWith(names: Readonly<Record<string, string | undefined>>): Node | u
 
 test('the first queue entry is the one with the lowest index, regardless of write order', () => {
   const queue = lockWith({ [keyOf(12)]: 'c', [keyOf(9)]: 'b', [keyOf(3)]: 'a' })
-  expect(firstPlace(queue, () => true)?.value).toBe('a')
-  expect(firstPlace(queue, ({ value }) => value !== 'a')?.value).toBe('b')
-  expect(firstPlace(queue, ({ value }) => value === 'd')).toBeUndefined()
+  expect(firstEntry(queue, () => true)?.value).toBe('a')
+  expect(firstEntry(queue, ({ value }) => value !== 'a')?.value).toBe('b')
+  expect(firstEntry(queue, ({ value }) => value === 'd')).toBeUndefined()
 })
 
 test('each queue entry waits for the entry with the next lower index', () => {
@@ -37,7 +37,7 @@ test('each queue entry waits for the entry with the next lower index', () => {
 test('directories and keys with other names are not queue entries', () => {
   const other = `${LOCK}/0000000000000000000x`
   const queue = lockWith({ [keyOf(1)]: undefined, [`${LOCK}/00`]: 'x', [other]: 'y', [keyOf(7)]: 'a' })
-  expect(firstPlace(queue, () => true)?.value).toBe('a')
+  expect(firstEntry(queue, () => true)?.value).toBe('a')
   expect([positionOf(queue, keyOf(7)), positionOf(queue, keyOf(1)), positionOf(queue, other)]).toEqual([
     'first',
     'gone',
@@ -46,11 +46,11 @@ test('directories and keys with other names are not queue entries', () => {
 })
 
 test('treats a missing lock directory as an empty queue', () => {
-  expect([firstPlace(undefined, () => true), positionOf(undefined, keyOf(1))]).toEqual([undefined, 'gone'])
+  expect([firstEntry(undefined, () => true), positionOf(undefined, keyOf(1))]).toEqual([undefined, 'gone'])
 })
 
 test('the index of a queue entry is returned without leading zeros', () => {
-  expect(numberOf(keyOf(42))).toBe('42')
+  expect(entryIndexOf(keyOf(42))).toBe('42')
 })
 
 test('queue lookups take time linear in the number of waiters', () => {
@@ -69,6 +69,6 @@ test('queue lookups take time linear in the number of waiters', () => {
   }
   const queue = { key: LOCK, dir: true, children } as unknown as Node
   expect(positionOf(queue, keyOf(2000))).toEqual({ behind: keyOf(1999) })
-  firstPlace(queue, () => true)
+  firstEntry(queue, () => true)
   expect(looks).toBeLessThan(4 * 2 * 2000)
 })

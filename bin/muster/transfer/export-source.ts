@@ -1,0 +1,13 @@
+/**
+ * The source of an export: a cluster, a snapshot or an etcd data directory. `founding` is the incarnation id, a random id that a cluster
+ * gets when it is bootstrapped, if it is known.
+ */
+import type { ReadableTree } from '../../../src/agents/transfer/tree.ts'
+import type { GuestAccess } from './guest-access.ts'
+
+export interface ExportSource extends GuestAccess {
+  readonly source: ReadableTree
+  /** Whether the source lists all hidden keys. */
+  readonly hidden: boolean
+  readonly founding?: string | undefined
+}
