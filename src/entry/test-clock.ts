@@ -34,8 +34,8 @@ export function testClock(): TestClock {
 }
 
 /** The member options for a clock. @throws RangeError if the clock was not created by `testClock`. */
-export function clockOptionsOf(clock: TestClock | undefined): { readonly time?: FastForwardClock } {
+export function clockOptionsOf(clock: TestClock | undefined): { readonly testClock?: FastForwardClock } {
   if (clock === undefined) return {}
   if (!(clock instanceof FastForwardClock)) throw new RangeError('"clock" is one that testClock() made')
-  return { time: clock }
+  return { testClock: clock }
 }

@@ -14,8 +14,8 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'a write is answered before its record is synced',
     file: LOG,
-    find: 'await (this.#tail callerAs AppendFile).append(bytes)',
-    put: 'void (this.#tail callerAs AppendFile).append(bytes)',
+    find: 'await (this.#tail as AppendFile).append(bytes)',
+    put: 'void (this.#tail as AppendFile).append(bytes)',
     risks: 'data',
     test: LOG_TEST,
   },

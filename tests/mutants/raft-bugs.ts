@@ -12,10 +12,10 @@ const ROLES = 'src/raft/roles.ts'
 const STATE = 'src/raft/state.ts'
 
 /** Where messages of an earlier term are turned away. */
-const EARLIER = 'if (message.term < state.term && !admitEarlierTerm(state, message)) return'
+const EARLIER = 'if (message.term < state.term && !handleEarlierTerm(state, message)) return'
 
 function admitting(kind: string): string {
-  return `if (message.term < state.term && message.kind !== '${kind}' && !admitEarlierTerm(state, message)) return`
+  return `if (message.term < state.term && message.kind !== '${kind}' && !handleEarlierTerm(state, message)) return`
 }
 
 const VOTES: readonly Bug[] = [

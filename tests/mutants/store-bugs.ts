@@ -153,7 +153,7 @@ const WATCHERS: readonly Bug[] = [
   {
     name: 'events leave memory before they are saved',
     file: 'src/store/events/history.ts',
-    find: '      if ((this.#events[this.#head] callerAs Event).index > this.#savedTo) return\n',
+    find: '      if ((this.#events[this.#head] as Event).index > this.#savedTo) return\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/store/events/history.test.ts',

@@ -10,7 +10,7 @@ export const SUPERVISOR_BUGS: readonly Bug[] = [
   bug('stops a program that is still listed', 'lifecycle', "(isPlanned && this.traffic === 'none')", 'isPlanned'),
   bug('gives readers no time to notice', 'traffic', 'nowMs + this.#settings.lingerMs', 'nowMs'),
   bug('believes the confirmation of an earlier unlisting', 'traffic', 'id === this.#id', 'id <= this.#id'),
-  bug('waits for ever for a store that is away', 'traffic', 'nowMs + this.#settings.unlistMs', 'NEVER'),
+  bug('waits for ever for a store that is away', 'traffic', 'nowMs + this.#settings.unlistTimeoutMs', 'NEVER'),
   bug(
     'lists a program before its check has passed',
     'lifecycle',

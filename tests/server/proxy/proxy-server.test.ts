@@ -75,7 +75,7 @@ describe('request forwarding', () => {
   test("accepts a browser write under the proxy's host name, but rejects other origins and unknown hosts", async () => {
     const member = await startHttp()
     onTestFinished(() => member.close())
-    const options = { ownNames: ['proxy.test'], login: undefined }
+    const options = { ownNames: ['proxy.test'], defaultAuthorization: undefined }
     const { port } = new URL((await proxyFor([`http://127.0.0.1:${member.port}`], options)).url)
     const statusOf = async (host: string, origin: string): Promise<string> => {
       const head = `Host: ${host}\r\nOrigin: http://${origin}\r\nContent-Length: 0\r\nConnection: close`
