@@ -20,14 +20,19 @@ export async function runDnsLoad({ port, questions, window, onResponse }: DnsLoa
   const edns = { type: 'OPT', name: '.', udpPayloadSize: 1232, extendedRcode: 0, ednsVersion: 0, flags: 0 } as const
   const packets = questions.map((question, id) =>
     encode({
-      ...{ type: 'query', id, flags: 0x100, questions: [question] },
+      type: 'query',
+      id,
+      flags: 0x100,
+      questions: [question],
       additionals: [{ ...edns, flag_do: false, options: [] }],
     }),
   )
   const socket = createSocket('udp4')
   socket.connect(port, '127.0.0.1')
   await once(socket, 'connect')
-  let [responses, sent, lastResponseMs] = [0, 0, performance.now()]
+  let responses = 0
+  let sent = 0
+  let lastResponseMs = performance.now()
   let failure: Error | undefined
   const send = (): void => socket.send(packets[sent++ % packets.length] as Buffer, () => {})
   socket.on('error', (error) => {

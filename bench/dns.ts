@@ -66,7 +66,8 @@ async function measure(args: readonly string[], cases: readonly QueryCase[]): Pr
       const load = { port, questions, window: IN_FLIGHT }
       await runDnsLoad(load, WARM_UP_MS)
       const pids = [child.pid as number]
-      const [beganMs, before] = [performance.now(), cpuMicros(pids)]
+      const beganMs = performance.now()
+      const before = cpuMicros(pids)
       const responses = await runDnsLoad(load, seconds * 1000)
       const rate = Math.round((responses * 1000) / (performance.now() - beganMs))
       const cost = (cpuMicros(pids) - before) / responses

@@ -10,7 +10,8 @@ const [specText = '', ...files] = process.argv.slice(2)
 const spec = JSON.parse(specText) as ReplaySpec
 const groups = files.map((file) => ({ requests: readFileSync(file, 'utf8').split('\0'), sent: 0 }))
 const latenciesMs: number[] = []
-let [errors, bytes] = [0, 0]
+let errors = 0
+let bytes = 0
 
 const begin = performance.now() + Math.max(0, spec.fromMs - Date.now())
 const connectionsPerGroup = Math.floor(spec.connections / groups.length)

@@ -37,7 +37,13 @@ const leader = await cluster.leader()
 const [laggingFollower] = await cluster.followers()
 if (laggingFollower === undefined) throw new Error('the cluster has no follower')
 const writeLoad: LoadSpec = {
-  ...{ url: leader.clientUrl, method: 'PUT', connections: 64, seconds, keys: 1000, layout: 'flat', valueBytes: 256 },
+  url: leader.clientUrl,
+  method: 'PUT',
+  connections: 64,
+  seconds,
+  keys: 1000,
+  layout: 'flat',
+  valueBytes: 256,
   query: '',
 }
 const inspector = await Inspector.attach(leader)

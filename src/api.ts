@@ -128,6 +128,7 @@ export interface ClientJson {
   /** The last user who logged in from this address. */
   user?: string
   requests: number
+  /** The number of requests that a limit rejected. */
   refused: number
   /** The limit that most recently rejected a request from this address. */
   limit?: string
@@ -137,7 +138,9 @@ export interface ClientJson {
 export interface ClientsJson {
   /** The length of the period that the counts cover. */
   readonly seconds: number
+  /** The clients with the most requests. */
   readonly busiest: readonly ClientJson[]
+  /** The clients with the most rejected requests. */
   readonly refused: readonly ClientJson[]
 }
 

@@ -28,7 +28,9 @@ async function* measureByWatchers(
   try {
     for (const watchers of xValues) {
       const [sample] = await watchJob.run({
-        ...{ cluster, workspace, workload: { ...workload, watchers } },
+        cluster,
+        workspace,
+        workload: { ...workload, watchers },
         selectedRows: new Set(['watch']),
       })
       const [error] = sample?.errors ?? ['nothing was measured']

@@ -22,7 +22,8 @@ export async function lookUpServices({
   const onResponse = (packet: Buffer): void => {
     if (packet.readUInt16BE(ANCOUNT_OFFSET) !== INSTANCES_PER_SERVICE) incorrect += 1
   }
-  const [fromMs, before] = [performance.now(), cpuMicros(pids)]
+  const fromMs = performance.now()
+  const before = cpuMicros(pids)
   const responses = await runDnsLoad({ ...load, onResponse }, workload.seconds * 1000)
   if (incorrect > 0)
     throw new Error(`${incorrect} of ${responses} answers did not have ${INSTANCES_PER_SERVICE} addresses`)

@@ -46,7 +46,8 @@ export async function pollService({ deployment, workload, onWarmedUp }: Deployme
   }
   await writeFor(workload.warmUpSeconds)
   await onWarmedUp?.()
-  const [fromMs, before] = [performance.now(), cpuMicros(deployment.pids)]
+  const fromMs = performance.now()
+  const before = cpuMicros(deployment.pids)
   const events = await writeFor(workload.seconds)
   return {
     rate: (events * 1000) / (performance.now() - fromMs),

@@ -152,7 +152,8 @@ async function replay(
   const cpu = cpuMicros(deployment.pids) - before
   if (operations === 0) throw new Error('no request was answered in time')
   if (errors > 0) throw new Error(`${errors} of ${operations} requests failed`)
-  const [size, expectedSize] = [bytes / operations, await verifyResponses(deployment, groups)]
+  const size = bytes / operations
+  const expectedSize = await verifyResponses(deployment, groups)
   // When the load ends, each connection may have one response that is not counted.
   if (Math.abs(size / expectedSize - 1) > SIZE_TOLERANCE + CONNECTIONS / operations) {
     throw new Error(`answers under load had ${size.toFixed(0)} bytes, and right ones have ${expectedSize.toFixed(0)}`)

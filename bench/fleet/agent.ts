@@ -52,7 +52,8 @@ class SimulatedInstance implements Renewable {
   }
 
   keysForStatus(status: InstanceStatus): readonly RegistrationKey[] {
-    const [name, agent] = [`service-${this.service}`, `machine-${Math.floor(this.#number / INSTANCES_PER_AGENT)}`]
+    const name = `service-${this.service}`
+    const agent = `machine-${Math.floor(this.#number / INSTANCES_PER_AGENT)}`
     const host = `10.${this.#number >> 16}.${(this.#number >> 8) & 255}.${this.#number & 255}`
     const instance = makeInstance({
       name,

@@ -45,7 +45,11 @@ function report(): void {
 
 async function startAgent(number: number, token: string): Promise<void> {
   const client = new MusterClient({
-    ...{ endpoints, tls: { ca: spec.ca }, auth: { token }, lean: true, connectionsMax: 2 * STORE_REQUESTS_MAX },
+    endpoints,
+    tls: { ca: spec.ca },
+    auth: { token },
+    lean: true,
+    connectionsMax: 2 * STORE_REQUESTS_MAX,
     hooks: { request: () => void traffic.requests++ },
   })
   const store = createKeyStore(client, requestTimeoutMs(settings.refreshMs))

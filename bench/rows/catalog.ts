@@ -96,11 +96,9 @@ async function run({ cluster, workload }: JobContext): Promise<BenchSample> {
 function batchFrom(first: number) {
   return Array.from({ length: BATCH_SIZE }, (_, step) => {
     const at = first + step
-    const [name, id, host] = [
-      `s${Math.floor(at / INSTANCES_PER_SERVICE)}`,
-      `i${at}`,
-      `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`,
-    ]
+    const name = `s${Math.floor(at / INSTANCES_PER_SERVICE)}`
+    const id = `i${at}`
+    const host = `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`
     const record = renderRecord(makeInstance({ name, id, host, port: 80, ttl: 30, tags: ['v2', 'eu'] }))
     return [
       { action: 'set', key: `/services/${name}/_meta/${id}`, value: record },

@@ -120,7 +120,8 @@ async function measure(
   await waitFraction(PHASE_FRACTIONS.warmUp)
   await collectReports()
 
-  const [fromMs, cpuBefore] = [performance.now(), cpuMicros(cluster.pids)]
+  const fromMs = performance.now()
+  const cpuBefore = cpuMicros(cluster.pids)
   await waitFraction(PHASE_FRACTIONS.steady)
   const cores = (cpuMicros(cluster.pids) - cpuBefore) / 1000 / (performance.now() - fromMs)
   const values: Record<string, number> = {

@@ -13,6 +13,7 @@ export interface ApiTxnCondition {
   readonly key: string
   readonly prevExist?: boolean
   readonly prevIndex?: number
+  /** Requires that the key exists, and that nothing at or below it has changed after this store index. */
   readonly unchangedSince?: number
 }
 
@@ -35,6 +36,7 @@ export interface RevertChange extends Pick<ApiTxnChange, 'action' | 'key' | 'val
 export interface HistoryResponse {
   /** Newest first. */
   readonly events: readonly KeyEvent[]
+  /** Whether there is another page of older events. */
   readonly more: boolean
 }
 

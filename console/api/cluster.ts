@@ -22,6 +22,7 @@ export type MemberMetricName =
 export interface MetricSeries {
   /** Wall time of the first sample. */
   readonly fromMs: number
+  /** The interval between samples. */
   readonly everyMs: number
   readonly values: Readonly<Record<MemberMetricName, readonly (number | null)[]>>
 }
@@ -40,7 +41,9 @@ export interface ReportedState {
   readonly storeIndex: number
   readonly version: string
   readonly startMs: number
+  /** The size of the data directory. Null until it has been measured. */
   readonly dataBytes: number | null
+  /** The size of the file system that holds the data directory. */
   readonly diskBytes: number | null
   readonly diskFreeBytes: number | null
   readonly alarms: readonly { readonly code: string; readonly text: string }[]
@@ -69,6 +72,7 @@ export interface ClusterOverview {
   readonly clusterId: string
   /** The id of the member that handled the request and queried the others. */
   readonly asked: string
+  /** The wall-clock time of the report, in milliseconds since 1970. */
   readonly wallMs: number
   readonly leader: string | null
   readonly leaderSinceMs: number | null

@@ -42,6 +42,7 @@ export interface CacheOrigin {
 }
 
 export interface CacheOptions {
+  /** The type of agent. The name of the cache file starts with it. */
   readonly kind: string
   /** Distinguishes this agent from others of the same kind that share the directory. */
   readonly identity: unknown

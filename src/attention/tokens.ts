@@ -39,14 +39,16 @@ function expiryMsOf({ expiration }: TokenJson): number {
 
 function needsRenewal(token: TokenJson, nowMs: number): boolean {
   if (token.expiration === undefined) return false
-  const [fromMs, toMs] = [Date.parse(token.created), expiryMsOf(token)]
+  const fromMs = Date.parse(token.created)
+  const toMs = expiryMsOf(token)
   if (toMs - fromMs <= DAY_MS) return toMs - SHORT_LIVED.beforeMs <= nowMs && nowMs < toMs + SHORT_LIVED.afterMs
   return expiryWarningStartMs({ fromMs, toMs }) <= nowMs && nowMs < toMs + EXPIRED_MS_MAX
 }
 
 function itemOf(token: TokenJson, nowMs: number, isRoot = false): AttentionItem {
   const { id, user, created } = token
-  const [remainingMs, lifetimeMs] = [expiryMsOf(token) - nowMs, expiryMsOf(token) - Date.parse(created)]
+  const remainingMs = expiryMsOf(token) - nowMs
+  const lifetimeMs = expiryMsOf(token) - Date.parse(created)
   const ttl = lifetimeMs > DAY_MS ? `${Math.ceil(lifetimeMs / DAY_MS)}d` : `${Math.ceil(lifetimeMs / HOUR_MS)}h`
   const advice = isRoot ? 'Make a new one, and install it' : 'Ask an administrator for a new one'
   const addStep = suggestStep(advice, 'token add', user, '--ttl', ttl, '--out', `${user}.json`)

@@ -15,7 +15,8 @@ export function differencesOf(records: AuthRecords, puts: readonly AuthPut[]): r
     if (key.startsWith('roles/')) return compare('role', name, records.role(name), parsed as Role | undefined, rightsOf)
     if (key.startsWith('tokens/'))
       return compare('token', name, records.token(name), parsed as Token | undefined, tokenDetailsOf)
-    const [before, after] = [records.user(name), parsed as User | undefined]
+    const before = records.user(name)
+    const after = parsed as User | undefined
     const difference = compare('user', name, before, after, ({ roles }) => (roles ?? []).map((role) => `role ${role}`))
     const hasNewPassword = after !== undefined && after.hash !== (before?.hash ?? '')
     return hasNewPassword ? { ...difference, gains: [...difference.gains, 'new password'] } : difference
@@ -29,7 +30,8 @@ function compare<T>(
   after: T | undefined,
   partsOf: (record: T) => readonly string[],
 ): AccessChangeJson {
-  const [partsBefore, partsAfter] = [new Set(before && partsOf(before)), new Set(after && partsOf(after))]
+  const partsBefore = new Set(before && partsOf(before))
+  const partsAfter = new Set(after && partsOf(after))
   const action = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed'
   return {
     kind,

@@ -15,6 +15,7 @@ export const RESET_REQUEST_MS_MAX = 3_600_000
 
 /** The content of the request file. */
 export interface PasswordResetRequest {
+  /** The hash of the new root password. */
   readonly hash: string
   /** The wall-clock time at which the reset was requested. */
   readonly askedMs: number

@@ -23,6 +23,7 @@ export interface PeerPortInfo {
   readonly id: string
   readonly name: string
   readonly peerURLs?: readonly string[] | null
+  /** Whether its peer port is reachable over a network without a certificate, although its options do not explicitly allow that. */
   readonly isPeerPortOpen?: boolean
 }
 

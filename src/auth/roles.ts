@@ -17,7 +17,9 @@ import { type AuthRecords, type Permissions, putRole, ROOT, type Role, sortedNam
 export interface RoleInput {
   readonly role: string
   readonly permissions: Permissions
+  /** The permissions to add to the role. */
   readonly grant: Permissions | undefined
+  /** The permissions to remove from the role. */
   readonly revoke: Permissions | undefined
 }
 

@@ -4,7 +4,9 @@ import type { KeyPatterns } from './patterns.ts'
 
 export interface RoleAfterChange {
   readonly role: string
+  /** The patterns of the keys that the role may write. */
   readonly write: KeyPatterns
+  /** Whether the change creates the role. */
   readonly isNew: boolean
 }
 

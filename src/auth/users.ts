@@ -11,7 +11,9 @@ export interface UserInput {
   readonly user: string
   readonly password: string
   readonly roles: readonly string[] | null
+  /** The roles to add to the user. */
   readonly grant: readonly string[] | null
+  /** The roles to remove from the user. */
   readonly revoke: readonly string[] | null
 }
 

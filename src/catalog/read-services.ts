@@ -25,10 +25,13 @@ export interface CatalogReadOptions {
 
 /** The keys of one service. */
 export interface ServiceKeys {
+  /** The values in the service's directory, by instance id. */
   readonly addresses: ValuesById
+  /** The values in the separate directory of records, by instance id. Empty if the layout has none. */
   readonly records: ValuesById
   /** Whether the service's directory exists. It stays after the last instance is removed. */
   readonly directoryExists: boolean
+  /** The store index at which the addresses were read. */
   readonly index: number
   /** True if no member could confirm that the keys are current. */
   readonly isStale: boolean
@@ -98,6 +101,7 @@ export interface DirectoryChildren {
   readonly values: ValuesById
   readonly directories: readonly string[]
   readonly exists: boolean
+  /** The store index at which the directory was read. */
   readonly index: number
   readonly isStale: boolean
 }

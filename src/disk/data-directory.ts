@@ -11,7 +11,15 @@ import { basename, join } from 'node:path'
 import { assertNotYarnPnp } from '../platform/plug-n-play.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
-import { ANY_KEY_LOST, dataDamaged, fileUnreadable, isDamage, isDiskFull, isLocked, openFailed } from './errors.ts'
+import {
+  ANY_KEY_MAY_BE_LOST,
+  dataDamaged,
+  fileUnreadable,
+  isDamage,
+  isDiskFull,
+  isLocked,
+  openFailed,
+} from './errors.ts'
 import type { LegacyDatabase } from './formats/migration.ts'
 import { appendRow, type DbSummary, LOCKING_FOLDER, summarizeDb, whileLocked } from './formats/old-database.ts'
 import { applyRepair } from './formats/repair.ts'
@@ -106,7 +114,7 @@ async function createOrMigrate(location: DbLocation, createStorage: CreateStorag
     throw dataDamaged(directory, {
       file: FOLDER,
       what: `it is empty, and had ${syncMark.count} writes`,
-      missing: ANY_KEY_LOST,
+      missing: ANY_KEY_MAY_BE_LOST,
     })
   }
   if (!isNew || repairs.length > 0) await checkLock(location)
@@ -135,7 +143,7 @@ async function migrateIfNeeded(location: DbLocation, createStorage: CreateStorag
       () => appendRow(location, FORMAT_KEY, FORMAT_VALUE),
     )
   } else if (!(await namesIn(location)).includes(basename(STAGING_FOLDER))) {
-    throw dataDamaged(location.directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY_LOST })
+    throw dataDamaged(location.directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY_MAY_BE_LOST })
   }
   await promoteStaged(location)
   return true

@@ -9,7 +9,7 @@ import { messageOf } from '../platform/coded-error.ts'
 import { type Damage, StoreError } from '../store/errors.ts'
 
 /** The possible data loss from damage to tables or to the list of files. */
-export const ANY_KEY_LOST = 'any keys may be missing or have old values'
+export const ANY_KEY_MAY_BE_LOST = 'any keys may be missing or have old values'
 /** The possible data loss from damage to the end of the data. */
 export const LAST_WRITES_LOST = 'the last writes, votes and acknowledgements may be missing'
 
@@ -63,7 +63,7 @@ export function fileUnreadable(directory: string, file: string, error: unknown):
       : code === 'EISDIR'
         ? 'it is a folder'
         : `it cannot be read: ${messageOf(error)}`
-  return dataDamaged(directory, { file, what, missing: ANY_KEY_LOST }, error)
+  return dataDamaged(directory, { file, what, missing: ANY_KEY_MAY_BE_LOST }, error)
 }
 
 /** The error for a failure to open LevelDB. */
@@ -143,10 +143,12 @@ function toDamageError(directory: string, error: unknown): StoreError | undefine
   const [, path = '', name = '', osMessage = ''] = LEVELDB_IO_ERROR.exec(message) ?? []
   const what = DAMAGE_BY_OS_MESSAGE[osMessage]
   if (what !== undefined && DATA_FILE.test(name)) {
-    return dataDamaged(directory, { file: relative(directory, path), what, missing: ANY_KEY_LOST }, error)
+    return dataDamaged(directory, { file: relative(directory, path), what, missing: ANY_KEY_MAY_BE_LOST }, error)
   }
   const isCorrupt = inner instanceof Error && 'code' in inner && inner.code === 'LEVEL_CORRUPTION'
-  return isCorrupt ? dataDamaged(directory, { file: 'db', what: message, missing: ANY_KEY_LOST }, error) : undefined
+  return isCorrupt
+    ? dataDamaged(directory, { file: 'db', what: message, missing: ANY_KEY_MAY_BE_LOST }, error)
+    : undefined
 }
 
 /** Returns LevelDB's own error if its library has wrapped it. */

@@ -9,6 +9,7 @@ import type { RowsVisitor } from '../store/saving/row-block.ts'
 import type { DiskSpace } from './usage.ts'
 
 export interface ByteRange {
+  /** The offset of the first byte. */
   readonly from: number
   readonly length: number
 }

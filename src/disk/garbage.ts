@@ -13,8 +13,10 @@ import { segmentPath, segmentsIn, WAL_FOLDER } from './wal/record.ts'
 import { recoverLog } from './wal/recover.ts'
 
 export interface LiveFiles {
+  /** The number of the oldest log segment that recovery needs. */
   readonly firstSegment: number
   readonly blocks: readonly StoredBlock[]
+  /** Whether the checkpoint generation with this number is still in use. */
   hasGeneration(number: number): boolean
 }
 

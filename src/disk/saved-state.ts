@@ -10,7 +10,7 @@ import { PACKING_BOUNDS, Packer } from '../store/saving/packer.ts'
 import { Rebuilder } from '../store/saving/rebuild.ts'
 import { type CheckpointHeader, generationFolder } from './checkpoint/header.ts'
 import { type LoadedCheckpoint, type ReadCheckpointOptions, readCheckpoint } from './checkpoint/read.ts'
-import { ANY_KEY_LOST, LAST_WRITES_LOST } from './errors.ts'
+import { ANY_KEY_MAY_BE_LOST, LAST_WRITES_LOST } from './errors.ts'
 import type { Files } from './files.ts'
 import type { StoredBlock } from './history/block.ts'
 import type { HistoryFiles } from './history/history-files.ts'
@@ -55,7 +55,7 @@ function raftStateOf(
   const { appliedIndex } = stateMetadata
   if (appliedIndex < recordedStart.index) {
     const what = `it stands at entry ${appliedIndex}, and the log begins after entry ${recordedStart.index}`
-    throw files.damageError({ file: generationFolder(generation), what, ...fileDamage, missing: ANY_KEY_LOST })
+    throw files.damageError({ file: generationFolder(generation), what, ...fileDamage, missing: ANY_KEY_MAY_BE_LOST })
   }
   // Only slow followers need the entries that the checkpoint covers, so damage to those entries costs at most a snapshot transfer.
   const firstIndex = log.entries[0]?.index

@@ -62,7 +62,7 @@ export class SpareSpace {
   }
 
   /** Whether the last copy did not fit and is still being retried. */
-  get isCopyBlocked(): boolean {
+  get isFullWriteBlocked(): boolean {
     return (
       this.#lastFailure !== undefined && performance.now() - this.#lastFailure.atMs < 2 * this.#lastFailure.backoffMs
     )
@@ -96,7 +96,7 @@ export class SpareSpace {
   }
 
   /** Starts the space checks for a new generation. Its compressed size is not known in advance, so space is checked chunk by chunk. */
-  beginCopy(): RequireSpace {
+  beginFullWrite(): RequireSpace {
     let firstFreeBytes: number | undefined
     let copiedBytes = 0
     return async (bytes) => {
@@ -117,7 +117,7 @@ export class SpareSpace {
     }
   }
 
-  onCopyDone(): void {
+  onFullWriteDone(): void {
     this.#lastFailure = undefined
   }
 }

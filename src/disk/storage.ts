@@ -32,7 +32,7 @@ import { removeGarbage } from './garbage.ts'
 import type { StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
-import { thinHistory } from './history/thinning.ts'
+import { pruneHistory } from './history/thinning.ts'
 import { ValueRefs } from './history/value-refs.ts'
 import { readSavedState } from './saved-state.ts'
 import { type RequireSpace, SpareSpace } from './spare-space.ts'
@@ -92,7 +92,7 @@ export class Storage implements Disk, HistoryReader {
 
   /** A snapshot or a repair is waiting for disk space. */
   get lacksSpace(): boolean {
-    return this.#spareSpace.isCopyBlocked
+    return this.#spareSpace.isFullWriteBlocked
   }
 
   /** The approximate number of bytes written since the storage was opened. */
@@ -112,7 +112,7 @@ export class Storage implements Disk, HistoryReader {
   ): Promise<StoredMemberState | undefined> {
     const { files, log } = this.#parts
     const recovered = this.#recovered
-    assert(recovered !== undefined, 'a storage is loaded once')
+    assert(recovered !== undefined, 'load() must be called only once')
     this.#recovered = undefined
     const saved = await readSavedState({ files, history: this.#history }, recovered, options, progress)
     await this.#log.resume()
@@ -140,13 +140,13 @@ export class Storage implements Disk, HistoryReader {
       return logStart === undefined ? writing : writing.then(() => this.#collectLogGarbage())
     const retired = this.#current
     this.#current = this.#generationOf(generation as number)
-    assert(sync && this.#current !== undefined, 'a synced write switches to a generation that was staged')
+    assert(sync && this.#current !== undefined, 'switching generations needs a synced write and a staged generation')
     return writing.then(() => this.#dropGeneration(retired))
   }
 
   checkpoint(checkpoint: Checkpoint): Promise<boolean> {
     const generation = this.#current
-    assert(generation !== undefined, 'a checkpoint goes on from a saved state')
+    assert(generation !== undefined, 'an incremental checkpoint needs an existing generation')
     return this.#enqueue(async () => {
       await this.#spareSpace.waitIfLowOnSpace()
       // A snapshot has replaced this generation.
@@ -164,7 +164,7 @@ export class Storage implements Disk, HistoryReader {
 
   stage(keepsHistory: boolean): StagedState {
     const generation = this.#newGeneration(keepsHistory ? (this.#current?.blocks ?? []) : [])
-    const requireSpace = this.#spareSpace.beginCopy()
+    const requireSpace = this.#spareSpace.beginFullWrite()
     // The incoming state may have been purged, so it must share no history file with the old state.
     this.#inBackground(() => this.#history.close())
     const enqueueOrDrop = <T>(job: () => Promise<T>): Promise<T> =>
@@ -320,13 +320,13 @@ export class Storage implements Disk, HistoryReader {
     const stored = await writeBlocks(this.#history, checkpoint.blocks, valueRefs, pause)
     for (const { length } of stored) this.#savedBytes += length
     const parts = { history: this.#history, pause, lostUpToIndex: generation.lostUpToIndex }
-    generation.blocks = await thinHistory(parts, [...generation.blocks, ...stored], checkpoint)
+    generation.blocks = await pruneHistory(parts, [...generation.blocks, ...stored], checkpoint)
   }
 
   async #save(generation: Generation, checkpoint: Checkpoint, requireSpace?: RequireSpace): Promise<void> {
     const before = generation.writtenBytes
     await generation.write(checkpoint, requireSpace)
-    if (requireSpace !== undefined) this.#spareSpace.onCopyDone()
+    if (requireSpace !== undefined) this.#spareSpace.onFullWriteDone()
     this.#savedBytes += generation.writtenBytes - before
   }
 
@@ -343,7 +343,7 @@ export class Storage implements Disk, HistoryReader {
     const fresh = this.#newGeneration(old.blocks)
     fresh.lostUpToIndex = old.lostUpToIndex
     try {
-      await this.#save(fresh, checkpoint, this.#spareSpace.beginCopy())
+      await this.#save(fresh, checkpoint, this.#spareSpace.beginFullWrite())
     } catch (error) {
       // The old generation lacks the changes of this checkpoint.
       old.isBroken = true

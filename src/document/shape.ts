@@ -109,7 +109,8 @@ export function revertedShape(
   const isSame = (a?: DocumentNode, b?: DocumentNode): boolean => a?.type === b?.type && a?.key === b?.key
   if (before === undefined || !isSame(after, current)) return current
   if (after === undefined || current === undefined || !isSame(before, after)) return before
-  const [changed, children] = [childrenByName(after), childrenByName(current)]
+  const changed = childrenByName(after)
+  const children = childrenByName(current)
   for (const child of before.children) {
     const reverted = revertedShape(child, changed.get(child.name), children.get(child.name))
     if (reverted !== undefined) children.set(child.name, reverted)

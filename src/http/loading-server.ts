@@ -40,12 +40,15 @@ export interface LoadingServerOptions {
   readonly log: Log
   readonly limits: Partial<HttpLimits>
   readonly hostWhitelist: readonly string[]
+  /** This server's host names, in addition to IP addresses, `localhost` and the machine's host name. */
   readonly ownNames?: readonly string[]
   readonly makeSecureServer: MakeSecureServer | undefined
+  /** The member's name. */
   readonly name: string
   /** muster's own version. */
   readonly version: string
   readonly getProgress: () => LoadingProgress
+  /** Returns the member if it has loaded its data but cannot reach a quorum. */
   readonly quorumlessMember?: () => QuorumlessMember | undefined
 }
 

@@ -83,7 +83,7 @@ export interface SelfStats {
 
 export interface FollowerStats {
   readonly id: string
-  /** Seconds. */
+  /** The latency of the follower's acknowledgements, in seconds. */
   readonly latency: {
     readonly current: number
     readonly average: number
@@ -91,7 +91,9 @@ export interface FollowerStats {
     readonly minimum: number
     readonly maximum: number
   }
+  /** The number of appends that the follower rejected, plus messages to it that were dropped. */
   readonly fail: number
+  /** The number of appends that the follower accepted. */
   readonly success: number
 }
 

@@ -52,6 +52,7 @@ export interface HttpServerOptions extends OptionalResources {
   readonly hostWhitelist?: readonly string[]
   /** The host names that unauthenticated browsers may use, in addition to the machine's name. */
   readonly ownNames?: readonly string[]
+  /** Whether the server's certificate covers a host name. Unauthenticated browsers may use such names too. */
   readonly hasCertificateFor?: (name: string) => boolean
   /** Whether client certificates at https URLs are verified, so that a certificate's common name may identify a user. */
   readonly clientCertAuth?: boolean

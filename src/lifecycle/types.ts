@@ -60,7 +60,7 @@ export type LifecycleInput =
   | { readonly kind: 'exited'; readonly status: number; readonly mayRecover: boolean }
   /** The store has confirmed the `unlist` or `deregister` with this id. */
   | { readonly kind: 'unlisted'; readonly id: number }
-  /** While it is held, the program runs without being listed. */
+  /** While `isHeld` is true, the program runs without being listed. */
   | { readonly kind: 'hold'; readonly isHeld: boolean }
   | ({ readonly kind: 'stop' } & StopRequest)
   /** The operator forces the stop: skip `lingerMs`, and send this signal even if one was sent before. */
@@ -76,6 +76,7 @@ export type ListingState =
       readonly kind: 'unlist'
       readonly status: 'critical' | 'draining'
       readonly reason: string
+      /** Set if a failing health check is the reason for unlisting. */
       readonly isByCheck?: true
     }
   /** Remove the program permanently. `crash` has the reason if the program has failed. */

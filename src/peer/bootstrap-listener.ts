@@ -31,7 +31,7 @@ export class BootstrapListener {
   async #listenAt({ protocol, hostname, port }: URL, alsoAcceptsHttp: boolean): Promise<void> {
     const options = { requestTimeout: REQUEST_MS_MAX }
     const isSecure = protocol === 'https:'
-    assert(!isSecure || this.#tls !== undefined, 'https URLs are listened at only where TLS is configured')
+    assert(!isSecure || this.#tls !== undefined, 'listening on an https URL requires TLS to be configured')
     const server = isSecure
       ? (this.#tls as PeerTls).createServer(options, this.#handler, alsoAcceptsHttp)
       : createServer(options, this.#handler)

@@ -19,7 +19,9 @@ export const BOOTSTRAP_STATUS_HEADER = 'muster-applicant'
 const BOOTSTRAP_STATUS = v.object({
   clusterId: ID,
   memberId: MEMBER_ID,
+  /** The random id of the member's data directory. */
   disk: ID,
+  /** The member's Paxos acceptor state. `charter` is the bootstrap config that it has accepted. */
   pledge: acceptorStateSchema(ID, { charter: BINDING_TABLE }),
 })
 

@@ -27,7 +27,10 @@ const RESPONSE_BYTES_MAX = 8 * 1024
 /** Error codes of a connection that the other end closed before it responded. */
 const CONNECTION_CLOSED_CODES: readonly string[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']
 
-/** The result of one attempt. `MUSTER_PEER_REFUSED` means that the connection was refused (ECONNREFUSED). */
+/**
+ * The result of one attempt. `agreedLevel` is the highest feature level that the peer agrees to. `MUSTER_PEER_REFUSED` means that the
+ * connection was refused (ECONNREFUSED).
+ */
 export type DialResult = { readonly socket: Duplex; readonly agreedLevel: number } | { readonly error: PeerError }
 
 export interface DialOptions {

@@ -19,8 +19,10 @@ const JOIN_REQUEST_HEADER = 'muster-wish'
 const JOIN_REQUEST = v.object({
   kind: v.picklist(['claim', 'replace', 'retry', 'confirm']),
   clusterId: ID,
+  /** The cluster incarnation id. */
   founding: v.string(),
   memberId: MEMBER_ID,
+  /** The random id of the joining member's data directory. */
   disk: ID,
   peerUrls: v.pipe(
     v.array(v.string()),

@@ -14,10 +14,15 @@ export const ID = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,32}$/))
 export const MEMBER_ID = v.pipe(v.string(), v.regex(/^[1-9a-f][0-9a-f]{0,15}$/), v.transform(memberId))
 
 export const BINDING_TABLE = v.object({
+  /** The cluster incarnation id. Empty if the cluster was bootstrapped by etcd, or by a release without binding tables. */
   founding: v.union([v.literal(''), ID]),
+  /** The random ids of the data directories, by member id. */
   disks: v.record(ID, ID),
+  /** Whether the cluster has had members of an older release without binding tables. */
   hadOlder: v.boolean(),
+  /** Set if the cluster was rebuilt from one member's data, by `--force-new-cluster` or by salvaging a damaged data directory. */
   isForced: v.exactOptional(v.literal(true)),
+  /** The ids of members whose disks lost acknowledged entries. Their messages are ignored. */
   rolledBack: v.exactOptional(v.array(ID)),
 })
 

@@ -81,6 +81,7 @@ const CAPABILITIES = { 'muster-report': '1', 'muster-comparison': '1' }
 export interface FullPeerServerOptions extends PeerServerOptions {
   /** Without it, this member serves no status reports. */
   readonly reports?: ReportHandlers
+  /** Exchanges vitals (free capacity and wall time) with other members. */
   readonly vitals?: VitalsHandlers
 }
 
@@ -167,7 +168,7 @@ export class PeerServer {
     const app = fastify({
       serverFactory: (handler) => {
         if (!isSecure) return createServer(http, handler)
-        assert(tls !== undefined, 'https URLs are listened at only where TLS is configured')
+        assert(tls !== undefined, 'listening on an https URL requires TLS to be configured')
         return tls.createServer(http, handler, alsoAcceptsHttp)
       },
       logger: false,

@@ -28,14 +28,15 @@ export type WriteAllowance = (typeof WRITE_ALLOWANCES)[number]
 
 /** An optional field with an unknown value is dropped, since a later release may add values. */
 const VITALS = v.object({
+  /** The member's free capacity for data. See `CAPACITY_STAGES`. */
   room: v.picklist(CAPACITY_STAGES),
   /** Wall time, milliseconds since 1970. */
   wallMs: v.pipe(v.number(), v.finite()),
   /** The largest store, in bytes, that the member's memory and disk size allow. */
   storeLimit: v.fallback(v.optional(v.pipe(COUNT, v.minValue(1))), undefined),
-  /** Absent if memory sets that limit. */
+  /** The resource that determines `storeLimit`. Absent if it is memory. */
   limitedBy: v.fallback(v.optional(v.literal('disk')), undefined),
-  /** Absent means `all`. Release 1.3.0 neither sends nor reads it. */
+  /** The writes that the member's free disk space allows. Absent means `all`. Release 1.3.0 neither sends nor reads it. */
   allowance: v.fallback(v.optional(v.picklist(WRITE_ALLOWANCES)), undefined),
 })
 export type MemberVitals = Readonly<v.InferOutput<typeof VITALS>>

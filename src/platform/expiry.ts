@@ -2,7 +2,7 @@
 
 export const DAY_MS = 86_400_000
 
-/** Wall-clock times. */
+/** A validity period, as wall-clock times. */
 export interface Lifetime {
   readonly fromMs: number
   readonly toMs: number

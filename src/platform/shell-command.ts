@@ -27,6 +27,10 @@ export interface ShellOptions {
   readonly mayStartDaemons: boolean
 }
 
+/**
+ * The result of a run. `refused`: too many earlier runs are stuck. `not started`: spawning failed. `stuck`: the command did not end after
+ * SIGKILL.
+ */
 export type ShellOutcome =
   | { readonly kind: 'refused' | 'not started'; readonly why: string }
   | { readonly kind: 'exited'; readonly code: number | null; readonly exitSignal: NodeJS.Signals | null }

@@ -45,7 +45,8 @@ export function readYaml(source: string, options: YamlOptions = {}): Document {
   // The library would search the document for each alias, which takes quadratic time.
   const anchors = new Map<string, Node>()
   const anchored = new Set<Node>()
-  let [values, chars] = [0, 0]
+  let values = 0
+  let chars = 0
   visit(document, {
     Alias: (_, alias) => {
       const node = anchors.get(alias.source)
@@ -115,7 +116,8 @@ function tooManyAliases(max: number, what: string): string {
 }
 
 function refuseManyTokens(text: string): void {
-  let [tokens, depth] = [0, 0]
+  let tokens = 0
+  let depth = 0
   for (const { type, line } of yamlTokens(text)) {
     if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX) throw new Error(`line ${line}: ${TOO_DEEP}`)
     if (/^flow-.*-end/.test(type)) depth -= 1

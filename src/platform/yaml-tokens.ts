@@ -9,7 +9,8 @@ export interface YamlToken {
 }
 
 export function* yamlTokens(text: string): Generator<YamlToken, void, void> {
-  let [type, line] = ['', 1]
+  let type = ''
+  let line = 1
   for (const source of new Lexer().lex(text)) {
     type = type === 'scalar' ? 'text' : (CST.tokenType(source) ?? '')
     yield { type, source, line }

@@ -65,7 +65,7 @@ export function checkRaftConfig(config: RaftConfig): void {
     config.uncommittedBytesMax,
     config.proposeBytesMax,
   ]) {
-    assert(Number.isSafeInteger(bytes) && bytes > 0, 'a limit in bytes is a positive integer')
+    assert(Number.isSafeInteger(bytes) && bytes > 0, 'a byte limit must be a positive integer')
   }
   assert(config.inflightCountMax >= 1 && config.readsMax >= 1 && config.appliedCountMax >= 1)
 }

@@ -121,7 +121,7 @@ export class RaftLog {
   stampAt(index: Index): number {
     if (index === this.#compactIndex) return this.#compactStampMs
     const entry = this.#at(index)
-    assert(entry !== undefined, 'a stamp is asked of a kept entry')
+    assert(entry !== undefined, 'stampAt needs an entry that is still in the log')
     return entry.stampMs
   }
 
@@ -170,7 +170,7 @@ export class RaftLog {
   /** Appends one entry of a leader. */
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, 'a leader appends at the end')
-    assert(entry.term >= this.lastTerm && entry.stampMs >= this.lastStampMs, 'terms and stamps never decrease')
+    assert(entry.term >= this.lastTerm && entry.stampMs >= this.lastStampMs, 'terms and timestamps never decrease')
     this.#entries.push(entry)
   }
 
@@ -207,7 +207,7 @@ export class RaftLog {
   /** The member that proposed the entry at `index`, which must not be compacted. */
   originAt(index: Index): MemberId {
     const entry = this.#at(index)
-    assert(entry !== undefined, 'an origin is asked of a kept entry')
+    assert(entry !== undefined, 'originAt needs an entry that is still in the log')
     return entry.origin
   }
 
@@ -250,7 +250,7 @@ export class RaftLog {
 
   /** Discards entries up to `index`, which must be applied. The array is copied only occasionally. */
   compact(index: Index): void {
-    assert(index <= this.#appliedIndex, 'only applied entries can be forgotten')
+    assert(index <= this.#appliedIndex, 'only applied entries can be compacted')
     if (index <= this.#compactIndex) return
     const entry = this.#at(index) as Entry
     const compactedSlots = this.#compactedSlots + index - this.#compactIndex
@@ -284,8 +284,11 @@ export class RaftLog {
   checkInvariants(): void {
     assert(this.#compactIndex <= this.#appliedIndex, 'only applied entries are compacted')
     assert(this.#appliedIndex <= this.#commitIndex, 'only committed entries are applied')
-    assert(this.#commitIndex <= this.lastIndex, 'only entries that are here are committed')
-    assert(this.#writtenIndex <= this.#submittedIndex, 'only what was handed out is written')
+    assert(this.#commitIndex <= this.lastIndex, 'the commit index must not exceed the last index')
+    assert(
+      this.#writtenIndex <= this.#submittedIndex,
+      'the written index must not exceed the index submitted for writing',
+    )
     assert(this.#submittedIndex <= this.lastIndex, 'only entries that are here are handed out')
   }
 

@@ -37,7 +37,7 @@ export function majority(voters: number): number {
  * few, and this runs for every acknowledgement.
  */
 export function majorityIndex(values: Index[]): Index {
-  assert(values.length > 0, 'there is a majority only where there are voters')
+  assert(values.length > 0, 'computing a majority needs at least one voter')
   for (let i = 1; i < values.length; i++) {
     const value = values[i] as Index
     let at = i

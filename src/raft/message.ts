@@ -62,7 +62,7 @@ export interface AppendReply extends Header {
   readonly matchIndex: Index
   /** If rejected, the last index at which the logs may match, as a hint for the next probe. Otherwise 0. */
   readonly hintIndex: Index
-  /** Term of the entry at `hintIndex`. Else 0. */
+  /** If rejected, the term of the entry at `hintIndex`. Otherwise 0. */
   readonly hintTerm: Term
 }
 

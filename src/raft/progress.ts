@@ -212,8 +212,8 @@ export class Progress {
   checkInvariants(lastIndex: Index): void {
     assert(this.matchIndex < this.nextIndex, 'what is next comes after what matches')
     assert(this.matchIndex <= lastIndex, 'a follower never matches more than there is')
-    assert(this.state === 'replicate' || this.#count === 0, 'only replication runs ahead of the answers')
-    assert(this.state === 'snapshot' || this.snapshotIndex === 0, 'only one state has a snapshot')
+    assert(this.state === 'replicate' || this.#count === 0, 'in-flight appends are tracked only in the replicate state')
+    assert(this.state === 'snapshot' || this.snapshotIndex === 0, 'snapshotIndex is set only in the snapshot state')
   }
 
   #become(state: ProgressState): void {

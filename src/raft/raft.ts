@@ -252,7 +252,7 @@ export class Raft {
 
   /** Returns the next batch of work, or undefined if there is nothing to do. */
   ready(): Ready | undefined {
-    assert(!this.#writing, 'the batch before must be written first')
+    assert(!this.#writing, 'the previous batch must be written before the next call to ready()')
     const state = this.#state
     sendPending(state)
     const hardState = changedHardState(state)
@@ -326,7 +326,7 @@ export class Raft {
 
   /** Reports that the last batch is on disk. Its `messagesAfterSync` may now be sent. */
   markWritten(): void {
-    assert(this.#writing, 'only a batch that was handed out can be written')
+    assert(this.#writing, 'markWritten() needs a pending batch from ready()')
     this.#writing = false
     const state = this.#state
     state.log.markWritten()

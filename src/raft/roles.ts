@@ -14,7 +14,7 @@ const NO_DATA = new Uint8Array(0)
 /** Becomes a follower in `term`. `leader` is undefined if none is known yet. A new term clears the vote. */
 export function becomeFollower(state: RaftState, term: Term, leader: MemberId | undefined): void {
   assert(term >= state.term, 'a member never goes back to an earlier term')
-  assert(leader !== state.id, 'nobody follows itself')
+  assert(leader !== state.id, 'a follower cannot be its own leader')
   if (leader !== undefined) state.leaderGoneTicksLeft = 0
   if (leader !== state.leader || term !== state.term) dropReads(state)
   resetRoleState(state)
@@ -29,7 +29,7 @@ export function becomeFollower(state: RaftState, term: Term, leader: MemberId | 
 
 /** Enters the pre-vote phase (thesis, 9.6). Neither the term nor the vote changes. */
 export function becomePreCandidate(state: RaftState): void {
-  assert(state.role !== 'leader', 'a leader does not stand')
+  assert(state.role !== 'leader', 'a leader cannot start an election')
   dropReads(state)
   const votes = new Map(state.votes)
   resetRoleState(state)
@@ -41,7 +41,7 @@ export function becomePreCandidate(state: RaftState): void {
 
 /** Becomes a candidate in the next term, and votes for itself. That vote counts once it is on disk (`election.ts`). */
 export function becomeCandidate(state: RaftState): void {
-  assert(state.role !== 'leader', 'a leader does not stand')
+  assert(state.role !== 'leader', 'a leader cannot start an election')
   dropReads(state)
   resetRoleState(state)
   state.term += 1
@@ -53,7 +53,7 @@ export function becomeCandidate(state: RaftState): void {
 
 /** Becomes the leader of the current term, and appends a noop entry. Committing it also commits all earlier entries (5.4.2). */
 export function becomeLeader(state: RaftState): void {
-  assert(state.role !== 'leader' && state.vote === state.id, 'only a candidate of this term is elected')
+  assert(state.role !== 'leader' && state.vote === state.id, 'only a candidate of the current term can become leader')
   resetRoleState(state)
   state.role = 'leader'
   state.leader = state.id

@@ -79,7 +79,7 @@ export interface RaftState {
   vote: MemberId | undefined
   role: Role
   leader: MemberId | undefined
-  /** As applied, not as appended. */
+  /** The current membership. A change takes effect when its entry is applied, not when it is appended. */
   membership: Membership
   /** This member was demoted from voter to learner, as the first step of its removal. See `isPromotable`. */
   isDemoted: boolean
@@ -115,6 +115,7 @@ export interface RaftState {
   quorumScratch: Index[]
   /** Leader: the target of the current leadership transfer. */
   transferTarget: MemberId | undefined
+  /** Leader: ticks since the current leadership transfer began. */
   transferElapsed: number
   /** Leader: no membership change is accepted until this index is applied. */
   pendingMembershipIndex: Index
@@ -164,7 +165,7 @@ export function createState(config: RaftConfig, restored: PersistedRaftState): R
     commitIndex: hardState.commitIndex,
     appliedIndex: restored.appliedIndex,
   })
-  assert(hardState.term >= log.lastTerm, 'the term on disk is not behind the log on disk')
+  assert(hardState.term >= log.lastTerm, 'the stored term must be at least the term of the last stored entry')
   return {
     config,
     id: config.id,
@@ -275,7 +276,10 @@ export function hasCommittedInTerm(state: RaftState): boolean {
 export function snapshotMetaAt(state: RaftState, index: Index): SnapshotMeta {
   const { log, membership } = state
   const term = log.termAt(index)
-  assert(term !== undefined && index <= log.appliedIndex, 'the entry is applied, and kept or the compaction point')
+  assert(
+    term !== undefined && index <= log.appliedIndex,
+    'the index must be applied, and must not be below the compaction point',
+  )
   return { index, term, stampMs: log.stampAt(index), membership }
 }
 
@@ -298,7 +302,7 @@ export function changedRoleView(state: RaftState): RoleView | undefined {
 export function checkInvariants(state: RaftState): void {
   const { log } = state
   log.checkInvariants()
-  assert(state.term >= log.lastTerm, 'no entry is of a later term than this member')
+  assert(state.term >= log.lastTerm, 'the term of the last entry must not exceed the current term')
   assert(state.term >= state.checkedTerm, 'the term never decreases')
   assert(log.commitIndex >= state.checkedCommitIndex, 'the commit index never decreases')
   assert(
@@ -307,17 +311,17 @@ export function checkInvariants(state: RaftState): void {
   )
   assert(
     (state.role === 'leader') === (state.leader === state.id),
-    'a leader knows itself as leader, and nobody else does',
+    'state.leader equals state.id if and only if the role is leader',
   )
   assert(state.role !== 'candidate' || state.vote === state.id, 'a candidate votes for itself')
   assert(
     state.role === 'follower' || state.role === 'leader' || state.leader === undefined,
-    'a candidate follows nobody',
+    'a candidate or pre-candidate has no leader',
   )
   if (state.role === 'leader') checkLeader(state)
   else {
     assert(state.progress.size === 0 && state.ownProgress === undefined, 'only a leader has followers')
-    assert(state.transferTarget === undefined, 'only a leader hands over')
+    assert(state.transferTarget === undefined, 'only a leader has a transfer target')
   }
   state.checkedTerm = state.term
   state.checkedVote = state.vote
@@ -330,10 +334,13 @@ function checkLeader(state: RaftState): void {
   assert(state.clockMs >= log.lastStampMs, "a leader's clock is never behind its log")
   assert(
     ownProgress !== undefined && ownProgress.matchIndex <= log.writtenIndex,
-    'a leader counts what its own disk holds, and no more',
+    'the matchIndex of the leader itself must not exceed its written index',
   )
-  assert(state.progress.size === membership.voters.length + membership.learners.length, 'a leader knows every member')
-  assert(state.followers.length === state.progress.size - 1, 'everybody but the leader follows')
-  assert(state.uncommittedBytes >= 0, 'no entry is committed twice')
+  assert(
+    state.progress.size === membership.voters.length + membership.learners.length,
+    'a leader tracks the progress of every member',
+  )
+  assert(state.followers.length === state.progress.size - 1, 'the follower list holds every member except the leader')
+  assert(state.uncommittedBytes >= 0, 'uncommittedBytes must not be negative')
   for (const follower of state.followers) follower.checkInvariants(log.lastIndex)
 }

@@ -29,9 +29,11 @@ export interface FollowerStatus {
   readonly state: ProgressState
   readonly matchIndex: Index
   readonly nextIndex: Index
+  /** Whether the follower replied within the last election timeout. */
   readonly recentActive: boolean
   /** The follower has replied to a heartbeat since the latest one was sent. */
   readonly repliedToHeartbeat: boolean
+  /** Whether sending appends to the follower is paused. */
   readonly paused: boolean
 }
 

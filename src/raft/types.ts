@@ -32,7 +32,7 @@ export function compareMemberIds(a: MemberId, b: MemberId): number {
 
 /** Asserts that a raw number can be an index, a term or a timestamp. */
 export function assertCount(value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, 'an index, term or stamp is a safe integer, 0 or more')
+  assert(Number.isSafeInteger(value) && value >= 0, 'an index, term or timestamp must be a non-negative safe integer')
 }
 
 /** The kinds of entries. The numbers are stored on disk and sent on the wire, so never reuse one. */

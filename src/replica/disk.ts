@@ -23,7 +23,7 @@ export interface StoredRaftState {
   readonly hardState: HardState
   /** The compaction point. Entries up to its `index` are no longer in the log, and only the saved state reflects them. */
   readonly logStart: SnapshotMeta
-  /** As of the applied index. */
+  /** The membership as of the applied index. */
   readonly membership: Membership
   readonly entries: readonly Entry[]
 }
@@ -67,7 +67,7 @@ export type LogMetadataChanges = { -readonly [Name in keyof LogMetadata]?: LogMe
 /** One atomic addition to the log. */
 export interface LogWrite {
   readonly metadata: LogMetadataChanges
-  /** They are contiguous, and replace all entries in the log from the first one's index on. */
+  /** The entries are contiguous, and replace all entries in the log from the first one's index on. */
   readonly entries?: readonly Entry[]
   /** Discards all earlier entries, because a different state replaces them. */
   readonly discardsEarlierEntries?: boolean

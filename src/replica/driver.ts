@@ -136,7 +136,7 @@ export class Driver {
   /** Opens a point-in-time view of the state, at least as new as everything applied at the time of the call. */
   async openStateView(): Promise<StateView> {
     const replica = this.#replica
-    assert(replica !== undefined, 'a driver is started before it is asked for its state')
+    assert(replica !== undefined, 'the driver must be started before a state view is opened')
     for (let passes = 0; replica.store.isSweeping && passes < SWEEP_PASSES_MAX; passes += 1) await this.#nextLoopPass()
     this.#options.onStateOpened?.()
     return openStateView(replica, this.#options.disk, this.#nextLoopPass)
@@ -144,7 +144,7 @@ export class Driver {
 
   /** Reads the past events below `index`, newest first. */
   readPastEvents(index: number): AsyncIterable<readonly Event[]> {
-    assert(this.#replica !== undefined, 'a driver is started before it is asked for its past')
+    assert(this.#replica !== undefined, 'the driver must be started before past events are read')
     return readPastEvents(this.#replica.store, this.#options.disk, index)
   }
 

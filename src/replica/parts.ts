@@ -35,6 +35,7 @@ export interface ReplicaSettings {
 
 export interface ReplicaParts {
   readonly settings: ReplicaSettings
+  /** The Raft state that was read from disk at startup. */
   readonly restored: StoredRaftState
   /** The binding table, which binds each member id to one data directory, as it is on disk. */
   readonly bindings: BindingTableData

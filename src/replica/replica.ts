@@ -126,16 +126,23 @@ export class Replica implements PeerEvents {
       stats: this.stats,
     })
     this.#iterationClock = new IterationClock({
-      ...{ clock, log, raft: this.#raft, leader: this.#leader },
-      ...{
-        electionTimeoutMs: settings.electionTimeoutMs,
-        electionTicks: settings.raft.electionTicks,
-        diskTimeoutMs: settings.requestTimeoutMs,
-      },
+      clock,
+      log,
+      raft: this.#raft,
+      leader: this.#leader,
+      electionTimeoutMs: settings.electionTimeoutMs,
+      electionTicks: settings.raft.electionTicks,
+      diskTimeoutMs: settings.requestTimeoutMs,
     })
     this.#overlapParts = {
-      ...{ ...saving, iterationClock: this.#iterationClock, inbox: this.#inbox, outbox: this.#outbox },
-      ...{ proposer: this.#proposer, applier: this.#applier, leader: this.#leader, log },
+      ...saving,
+      iterationClock: this.#iterationClock,
+      inbox: this.#inbox,
+      outbox: this.#outbox,
+      proposer: this.#proposer,
+      applier: this.#applier,
+      leader: this.#leader,
+      log,
     }
     if (members.isOnlyVoter) this.#raft.campaign()
   }

@@ -6,7 +6,7 @@
  */
 import { isWithin, mapTree } from '../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'
-import type { VersionRefusal } from './decide.ts'
+import type { RejectedVersion } from './decide.ts'
 import type { RolloutState } from './records.ts'
 import { type KeyValuePairs, mapPairs, type VersionSettings } from './settings.ts'
 
@@ -20,7 +20,7 @@ export interface CohortResult extends CohortScope {
   readonly good: VersionSettings
   /** The store index at which `good` was read. */
   readonly index: number
-  readonly refused?: { readonly refusal: VersionRefusal; readonly settings: VersionSettings } | undefined
+  readonly refused?: { readonly refusal: RejectedVersion; readonly settings: VersionSettings } | undefined
 }
 
 /** Keys with their new values. An undefined value means that the key was removed. */
@@ -55,7 +55,7 @@ export function refusalsOf(
   settings: VersionSettings,
   scope: CohortScope,
   group: readonly CohortResult[],
-): readonly VersionRefusal[] {
+): readonly RejectedVersion[] {
   return group.flatMap((cohort) => {
     if (cohort.refused === undefined || !containsChanges(settings, scope, changesToAvoid(cohort, scope, group)))
       return []
@@ -89,7 +89,8 @@ export function subtractChanges(some: KeyChanges, others: KeyChanges): KeyChange
  * shape.
  */
 export function changesBetween(before: VersionSettings, after: VersionSettings): KeyChanges {
-  const [old, now] = [byKey(before), byKey(after)]
+  const old = byKey(before)
+  const now = byKey(after)
   const keys = [...new Set([...old.keys(), ...now.keys()])].filter((key) => old.get(key) !== now.get(key))
   return (keys.every(isShapeKey) ? keys : keys.filter((key) => !isShapeKey(key))).map((key) => [key, now.get(key)])
 }
@@ -129,9 +130,11 @@ function overlayGoodValues(base: KeyValuePairs, path: string, scope: CohortScope
 
 /** Merges the shapes of two followed paths. Lists and types must match the values that they were stored with. */
 function mergeShapes(ours: KeyValuePairs, path: string, theirs: KeyValuePairs, theirPath: string): string | undefined {
-  const [ourText, theirText] = [new Map(ours).get(shapeKey(path)), new Map(theirs).get(shapeKey(theirPath))]
+  const ourText = new Map(ours).get(shapeKey(path))
+  const theirText = new Map(theirs).get(shapeKey(theirPath))
   if (path === theirPath) return theirText
-  const [whole, part] = [decodeShape(ourText), decodeShape(theirText)]
+  const whole = decodeShape(ourText)
+  const part = decodeShape(theirText)
   const shape = isWithin(theirPath, path)
     ? part && shapeAt(new Map([[theirPath, part]]), path)
     : whole &&

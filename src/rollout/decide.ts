@@ -102,7 +102,7 @@ export function coordinatorStep(
   if (failure?.lane !== undefined && inherited === undefined) return beginRound(cohort, state)
   if (failure !== undefined) {
     // If no program works, a refused version can do no more harm, and may be the fix.
-    const earlier = { ...(refusalIn(cohort) ?? failure), judge: undefined }
+    const earlier = { ...(rejectedVersionOf(cohort) ?? failure), judge: undefined }
     return queue.isAllDown && queue.next.length > 0
       ? beginRound(cohort, state, { earlier, hasMissed: state.hasMissed })
       : undefined
@@ -181,13 +181,13 @@ export function failureIn({ state, reports, slots }: Cohort): RolloutFailure | u
   return lost && { copy: lost[1].name, reason: lost[1].passed === undefined ? LOST_DURING_TRIAL : LOST_AFTER_TRIAL }
 }
 
-export type VersionRefusal = RolloutFailure & { readonly version: Version }
+export type RejectedVersion = RolloutFailure & { readonly version: Version }
 
 /**
  * The version that a participant of this cohort has refused, ignoring failures inherited from other cohorts. If several refused versions
  * build on each other, the first is blamed.
  */
-export function refusalIn(cohort: Cohort): VersionRefusal | undefined {
+export function rejectedVersionOf(cohort: Cohort): RejectedVersion | undefined {
   const { state } = cohort
   const [last, first] = [failureIn(cohort), state?.earlier].filter((one) => one !== undefined && one.lane === undefined)
   return state && last && { ...last, version: (first ?? last).version ?? state.target }
@@ -197,7 +197,9 @@ export function refusalIn(cohort: Cohort): VersionRefusal | undefined {
 export function versionsOf(cohort: Cohort): readonly string[] {
   return [
     ...new Set(
-      [cohort.state?.good, cohort.state?.target, refusalIn(cohort)?.version].flatMap((version) => version?.id ?? []),
+      [cohort.state?.good, cohort.state?.target, rejectedVersionOf(cohort)?.version].flatMap(
+        (version) => version?.id ?? [],
+      ),
     ),
   ]
 }
@@ -224,6 +226,7 @@ export type ParticipantStep =
       readonly txn: RolloutTxn
       readonly report: ParticipantReport
       readonly version?: string
+      /** The restart causes downtime, because no other participant serves meanwhile. */
       readonly hasGap?: true | undefined
     }
 

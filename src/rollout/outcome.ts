@@ -4,7 +4,7 @@
  * A cohort consists of the participants (agents) of a group that follow the same paths. In a failure, the stored field `copy` names the
  * participant.
  */
-import { failureIn, refusalIn, type VersionRefusal } from './decide.ts'
+import { failureIn, type RejectedVersion, rejectedVersionOf } from './decide.ts'
 import { isHealthy, isUnhealthy } from './queue.ts'
 import { type Cohort, isConfirmed, type RolloutFailure, SEEN_SENTINEL } from './records.ts'
 import { NONE_HEALTHY, statusOf } from './status.ts'
@@ -27,14 +27,14 @@ export type GroupOutcome =
  * evaluated.
  */
 export function outcomeIn(cohorts: readonly Cohort[], range: IndexRange | undefined): GroupOutcome | undefined {
-  const isBlamed = ({ version }: VersionRefusal, { first, last }: IndexRange): boolean => {
+  const isBlamed = ({ version }: RejectedVersion, { first, last }: IndexRange): boolean => {
     const hasPassed = cohorts.some(({ state }) => (state?.good.index ?? 0) >= first)
     return (version.since ?? version.index) >= first && (!hasPassed || (version.change ?? version).index <= last)
   }
   const failure =
     range === undefined
       ? cohorts.map(failureIn).find(Boolean)
-      : cohorts.map(refusalIn).find((one) => one && isBlamed(one, range))
+      : cohorts.map(rejectedVersionOf).find((one) => one && isBlamed(one, range))
   if (failure !== undefined) return { kind: 'failed', failure }
   const outcomes = cohorts
     .filter(({ reports }) => reports.size > 0)

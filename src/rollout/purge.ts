@@ -17,7 +17,7 @@ import {
   ifStateUnchanged,
   type RolloutTxn,
   type RolloutWrite,
-  refusalIn,
+  rejectedVersionOf,
   versionsOf,
 } from './decide.ts'
 import { hasReadUpTo } from './outcome.ts'
@@ -58,7 +58,9 @@ export function purgeCohort(
     .map((key): RolloutWrite => ({ action: 'delete', key }))
   if (state === undefined || kept.length === versions.size) return ifStateUnchanged(cohort, deletes)
   const failure = failureIn(cohort)
-  const [good, refused] = [state.good, refusalIn(cohort)?.version ?? state.target].map(({ id }) => versions.get(id))
+  const [good, refused] = [state.good, rejectedVersionOf(cohort)?.version ?? state.target].map(({ id }) =>
+    versions.get(id),
+  )
   const refusedChanges = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
   if (good !== undefined && changesOverlap(refusedChanges, changesBetween(good.old, good.clean)))
     return 'oldValueNeeded'

@@ -47,6 +47,7 @@ export interface ChangeInfo {
 }
 
 export interface RolloutFailure {
+  /** The name of the participant that the failure is attributed to. */
   readonly copy: string
   readonly reason: string
   /**
@@ -88,6 +89,7 @@ export interface ParticipantReport {
   readonly runs?: string | undefined
   /** The round whose version it is trying, or is rolling back from. */
   readonly trying?: number | undefined
+  /** The version that this participant has rejected, and the reason. */
   readonly refused?: ReportedRefusal | undefined
   /** Why its files or variables do not match the version that it runs. */
   readonly problem?: string | undefined
@@ -197,7 +199,8 @@ export function parseCohorts(keys: readonly CohortKey[]): readonly Cohort[] {
 }
 
 export function parseCohort(directory: string, keys: Iterable<CohortKey>): Cohort {
-  const [reports, slots] = [new Map<string, ParticipantReport>(), new Map<string, UpdateSlot>()]
+  const reports = new Map<string, ParticipantReport>()
+  const slots = new Map<string, UpdateSlot>()
   const singletonKeys = new Map<string, CohortKey>()
   for (const key of [...keys].sort((a, b) => a.modifiedIndex - b.modifiedIndex)) {
     const [kind = '', id] = key.path.slice(directory.length + 1).split('/')

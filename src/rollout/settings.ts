@@ -8,9 +8,11 @@ const ID_CHARS = 32
 export type KeyValuePairs = readonly (readonly [key: string, value: string])[]
 
 export interface VersionSettings {
+  /** The version id: a hash of `text`. */
   readonly id: string
   /** By followed path. */
   readonly values: ReadonlyMap<string, KeyValuePairs>
+  /** `values` as JSON, with the pairs of each path sorted by key. */
   readonly text: string
 }
 

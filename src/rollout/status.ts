@@ -37,10 +37,12 @@ export interface RolloutStatus {
   readonly paths: readonly string[]
   readonly phase: 'done' | 'rolling' | 'stopped'
   readonly target: Version
+  /** The last version that reached all healthy participants. */
   readonly good: Version
   readonly failure: RolloutFailure | undefined
   /** The number of participants that run the target. */
   readonly updated: number
+  /** The status of each participant. The manual calls participants "copies". */
   readonly copies: readonly ParticipantStatus[]
   /** Why the rollout is waiting, or a warning that it interrupts the service. */
   readonly warning?: string

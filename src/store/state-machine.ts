@@ -175,7 +175,10 @@ export class StateMachine {
    */
   apply(entry: AppliedEntry, command: Command | undefined): Outcome | undefined {
     assert(entry.index > this.#appliedIndex, 'entries are applied once, in order')
-    assert(entry.stampMs >= this.#clockMs && entry.term >= this.#appliedTerm, 'neither clock nor term goes back')
+    assert(
+      entry.stampMs >= this.#clockMs && entry.term >= this.#appliedTerm,
+      'the timestamp and term of applied entries must not decrease',
+    )
     this.#appliedIndex = entry.index
     this.#appliedTerm = entry.term
     this.#clockMs = entry.stampMs
@@ -194,7 +197,7 @@ export class StateMachine {
 
   /** Records the initial members of a new cluster, before any entry. Each member begins with the same list. */
   addInitialMembers(members: readonly PutMemberCommand[]): void {
-    assert(this.#appliedIndex === 0 && this.storeIndex === 0, 'a cluster is founded once')
+    assert(this.#appliedIndex === 0 && this.storeIndex === 0, 'initial members can be added only to an empty store')
     for (const member of members) putMember(this.#tree, member)
     this.members.refresh()
   }
@@ -250,7 +253,12 @@ export class StateMachine {
     const ttlNodes = this.#tree.drainTtlNodes()
     const blocks = added.filter((block) => lastIndexOf(block) > stateMeta.clearedTo)
     return {
-      ...{ stateMeta, checksum, isFull, blocks, purges, retentionBounds: this.#retentionBounds },
+      stateMeta,
+      checksum,
+      isFull,
+      blocks,
+      purges,
+      retentionBounds: this.#retentionBounds,
       changes: isFull ? captureNodes(this.#tree) : changed,
       ttlNodes: isFull ? undefined : ttlNodes,
       retainedEvents: withoutPurged(
@@ -300,7 +308,7 @@ export class StateMachine {
    * Changes that no checkpoint has captured are discarded.
    */
   install(staged: StateMachine): void {
-    assert(staged.#appliedIndex >= this.#appliedIndex, 'a snapshot does not lead back')
+    assert(staged.#appliedIndex >= this.#appliedIndex, 'an installed snapshot must not be older than the applied index')
     const missedFrom = this.storeIndex + 1
     this.#tree = staged.#tree
     this.#history = staged.#history
@@ -392,7 +400,7 @@ export class StateMachine {
 
   /** The success of a command that makes no event. */
   #eventlessSuccess(node = this.#tree.find(ROOT)): Success {
-    assert(node !== undefined, 'there is always a root')
+    assert(node !== undefined, 'the root node must exist')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }
 

@@ -13,9 +13,9 @@ import { scratchDir } from '../support/scratch.ts'
 const ORIGIN = { endpoints: ['http://a', 'http://b'], login: 'user web' }
 
 test.each([
-  ['cut short', (file) => truncateSync(file, 12)],
+  ['truncated', (file) => truncateSync(file, 12)],
   ['empty', (file) => truncateSync(file, 0)],
-  ['writable by all', (file) => chmodSync(file, 0o666)],
+  ['world-writable', (file) => chmodSync(file, 0o666)],
 ])('the cache is restored for the same agent, but ignored if its file is %s', async (_, spoil) => {
   const folder = join(await scratchDir(), 'cache')
   const log = new LogBook()

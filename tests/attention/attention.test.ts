@@ -137,9 +137,9 @@ test('limits the number of items and history searches, and reports what was omit
 })
 
 test.each<[string, HttpGet]>([
-  ['refuses', async () => ({ status: 401, text: '' })],
+  ['responds with 401', async () => ({ status: 401, text: '' })],
   ['fails', async () => ({ status: 500, text: '' })],
-  ['answers with a web page', async () => ({ status: 200, text: '<html>' })],
+  ['responds with an HTML page', async () => ({ status: 200, text: '<html>' })],
   ['hangs', (_, signal) => new Promise((_, fail) => signal.addEventListener('abort', fail))],
 ])('reports services, rollouts and tokens as unchecked if the server %s', async (_, odd) => {
   const { unchecked } = await buildAttentionReport(odd)

@@ -49,7 +49,7 @@ test('recompiles a script whose content changed but whose length did not', async
 
 test.each([
   ['changed', (bytes: Buffer) => Buffer.from(bytes.toString('latin1').replace('one', 'bad'), 'latin1')],
-  ['cut short', (bytes: Buffer) => bytes.subarray(0, 5)],
+  ['truncated', (bytes: Buffer) => bytes.subarray(0, 5)],
 ])('a cache file that was %s is replaced instead of executed', async (_, damage) => {
   const { run, kept } = await setUp()
   await run()

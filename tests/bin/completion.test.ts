@@ -56,7 +56,9 @@ test('the completed commands match those in --help and in the command table of m
   const [, all = ''] = /All commands:(.*?)\n\n/s.exec(muster('--help')) ?? []
   const listed = [...all.matchAll(/\S {2,}(.+)/g)].flatMap(([, names = '']) => names.split(', '))
   expect(listed.filter((name) => name !== 'help').sort()).toEqual([...offered].sort())
-  const source = execFileSync('sed', ['-n', '/^const FILES/,/^]/p', `${ROOT}/bin/muster/main.ts`], { encoding: 'utf8' })
+  const source = execFileSync('sed', ['-n', '/^const COMMAND_FILES/,/^]/p', `${ROOT}/bin/muster/main.ts`], {
+    encoding: 'utf8',
+  })
   const inTable = [...source.matchAll(/commands: \[([^\]]*)\]/g)].flatMap(([, names = '']) =>
     [...names.matchAll(/'([\w-]+)'/g)].map(([, name]) => name),
   )

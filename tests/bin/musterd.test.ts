@@ -36,8 +36,8 @@ async function outcome(child: Child) {
 }
 
 test.each([
-  ['only its user may write there', 0o700, true],
-  ['others may write there', 0o777, false],
+  ['writable only by its owner', 0o700, true],
+  ['world-writable', 0o777, false],
 ])('caches compiled code in a temp directory only if the directory is private (%s)', async (_, mode, isKept) => {
   const temporary = await scratchDir()
   const name = `muster-cache-${process.geteuid?.()}`

@@ -148,7 +148,7 @@ describe('a downloaded Node.js build', () => {
 
   test.each([
     ['is kept if it runs', 'echo v26.0.0', ['node']],
-    ['is dropped if it does not', 'exit 127', []],
+    ['is deleted if it fails to run', 'exit 127', []],
   ])('is run once to verify it, and %s', async (_name, script, left) => {
     const { home, release } = await offer(script)
     expect(fetchRelease(release, join(home, 'node'))).toBe(left.length > 0)

@@ -91,7 +91,7 @@ describe('a member whose status is relayed by another member', () => {
     ],
     ['has no leader', { leader: null }, '! member m2 says that it is not healthy'],
     ['is behind', { raftIndex: 94_000 }, '! member m2 is 6000 entries behind'],
-    ['is ahead of the reporter', { raftIndex: 106_000 }, '! member m1 is 6000 entries behind'],
+    ['is ahead of the relaying member', { raftIndex: 106_000 }, '! member m1 is 6000 entries behind'],
     ['is starting', { starting: 'waiting' }, '! member m2 runs, but does not serve yet: waiting'],
   ])('makes the cluster unhealthy if it %s', async (_, m2, alarm) => {
     const { code, text } = await status(await reporter({ m2 }))
@@ -109,8 +109,8 @@ describe('a member whose status is relayed by another member', () => {
 
   test.each<readonly [string, Scenario]>([
     ['has no leader itself', { m1: { leader: null }, m2: SILENT }],
-    ['is an etcd', { route: 404 }],
-    ['refuses the login for its report', { route: 401 }],
+    ['is an etcd server', { route: 404 }],
+    ['rejects the credentials of the report request', { route: 401 }],
   ])('is not reported as down if the relaying member %s', async (_, scenario) => {
     const { code, text } = await status(await reporter(scenario))
     expect([code, text]).toEqual([5, expect.stringMatching(/ m2 b1 unreachable .* add it to --endpoints/)])

@@ -70,14 +70,14 @@ describe('a three-member cluster in which one member differs', () => {
   test.each<readonly [string, Partial<Told>, RegExp]>([
     ['is behind', { raftIndex: 94_000 }, /^! member m2 is 6000 entries behind$/m],
     ['follows another leader', { leader: 'b1' }, /^! members follow different leaders, or none$/m],
-    ['knows no leader', { leader: null }, /^! members follow different leaders, or none$/m],
+    ['has no leader', { leader: null }, /^! members follow different leaders, or none$/m],
     [
       'raises an alarm',
       { alarms: [{ code: 'MUSTER_DATA_DIFFERS', text: 'm0 holds other data' }] },
       /^! member m2 raises an alarm: m0 holds other data$/m,
     ],
     ['runs another version', { version: '2.0.0' }, /^! members run different versions$/m],
-    ['is of another cluster', { clusterId: 'c2' }, /^! http.* and http.* are different\s+clusters/m],
+    ['belongs to another cluster', { clusterId: 'c2' }, /^! http.* and http.* are different\s+clusters/m],
   ])('prints an alarm and exits with 5 when the member %s', async (_, other, alarm) => {
     const { code, stdout } = await status(await crowd(other))
     expect(code).toBe(5)

@@ -15,8 +15,8 @@ function shown(instance: ServiceInstance, ...layouts: readonly LayoutName[]): re
 describe('keys written for an instance', () => {
   test('the registrator layout writes the record under _meta first, then the address', () => {
     expect(shown(api, 'registrator')).toEqual([
-      `own /services/api/_meta/web1:api:80 ${renderRecord(api)}`,
-      'own /services/api/web1:api:80 10.0.0.5:32768',
+      `instance /services/api/_meta/web1:api:80 ${renderRecord(api)}`,
+      'instance /services/api/web1:api:80 10.0.0.5:32768',
     ])
   })
 
@@ -29,11 +29,11 @@ describe('keys written for an instance', () => {
   )
 
   test("the json layout writes the record as the value of the instance's key", () => {
-    expect(shown(api, 'json')).toEqual([`own /services/api/web1:api:80 ${renderRecord(api)}`])
+    expect(shown(api, 'json')).toEqual([`instance /services/api/web1:api:80 ${renderRecord(api)}`])
   })
 
   test('the skydns2 layout writes the record under DNS labels below the reversed domain', () => {
-    expect(shown(api, 'skydns2')).toEqual([`own /skydns/local/cluster/api/web1-api-80 ${renderRecord(api)}`])
+    expect(shown(api, 'skydns2')).toEqual([`instance /skydns/local/cluster/api/web1-api-80 ${renderRecord(api)}`])
   })
 
   test('the skydns2 layout shortens long ids to distinct labels of at most 63 characters', () => {
@@ -49,23 +49,23 @@ describe('keys written for an instance', () => {
 
   test('the backends layout writes one shared port key, and a key with a 12-character id per instance', () => {
     expect(shown(api, 'backends')).toEqual([
-      'common /backends/api/port 80',
-      expect.stringMatching(/^own \/backends\/api\/[0-9a-f]{12} 10\.0\.0\.5:32768$/),
+      'serviceWide /backends/api/port 80',
+      expect.stringMatching(/^instance \/backends\/api\/[0-9a-f]{12} 10\.0\.0\.5:32768$/),
     ])
   })
 
   test('the vulcand layout writes a shared backend key and one server key per instance', () => {
     expect(shown(api, 'vulcand')).toEqual([
-      'shared /vulcand/backends/api/backend {"Type":"http"}',
-      'own /vulcand/backends/api/servers/web1:api:80 {"URL":"http://10.0.0.5:32768"}',
+      'permanent /vulcand/backends/api/backend {"Type":"http"}',
+      'instance /vulcand/backends/api/servers/web1:api:80 {"URL":"http://10.0.0.5:32768"}',
     ])
   })
 
   test('the traefik1 layout writes one directory per instance, with weight and url keys', () => {
     expect(shown({ ...api, host: '::1', attrs: { scheme: 'https' } }, 'traefik1')).toEqual([
       'directory /traefik/backends/api/servers/web1:api:80 ',
-      'inside /traefik/backends/api/servers/web1:api:80/weight 100',
-      'inside /traefik/backends/api/servers/web1:api:80/url https://[::1]:32768',
+      'inDirectory /traefik/backends/api/servers/web1:api:80/weight 100',
+      'inDirectory /traefik/backends/api/servers/web1:api:80/url https://[::1]:32768',
     ])
   })
 

@@ -18,10 +18,10 @@ function failing(retriable: boolean): Http {
 }
 
 test.each([
-  ['the same where a majority is as far as what is known', { index: 50, clusterId: 'one' }, 'lags'],
-  ['gone where a majority is not', { index: 49, clusterId: 'one' }, 'gone'],
-  ['gone where another cluster answers', { index: 90, clusterId: 'other' }, 'gone'],
-  ['the same where the answer tells nothing', { index: 0, clusterId: '' }, 'lags'],
+  ['intact if a quorum has reached the last seen index', { index: 50, clusterId: 'one' }, 'lagging'],
+  ['lost if a quorum has not reached the last seen index', { index: 49, clusterId: 'one' }, 'gone'],
+  ['lost if another cluster responds', { index: 90, clusterId: 'other' }, 'gone'],
+  ['intact if the response has no index or cluster id', { index: 0, clusterId: '' }, 'lagging'],
 ])("when a server's index is behind the watch, the history counts as %s", async (_, answer, kind) => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
   expect(
@@ -36,7 +36,7 @@ test.each([
 
 test('assumes that the server lags if the quorum read is denied, and throws if it fails with a retriable error', async () => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
-  expect(await history.verify(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lags' })
+  expect(await history.verify(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lagging' })
   await expect(history.verify(POLLED, failing(true), '/a', undefined)).rejects.toThrow(ClientError)
 })
 

@@ -58,10 +58,10 @@ test('a lean client fetches the member list right after a failure only if all en
 })
 
 test.for([
-  ['slowly does not take it', slowly, URLS[0]],
-  ['at once takes it', async () => {}, URLS[1]],
+  ['slowly does not move the client', slowly, URLS[0]],
+  ['immediately moves the client', async () => {}, URLS[1]],
 ])(
-  'only a fast watch failure makes a lean client fail over: one that fails %s to another member',
+  'only a fast watch failure makes a lean client fail over: a watch that fails %s to another member',
   async ([, wait, current]) => {
     const { http, during } = await start(async (url) => {
       if (url === `${URLS[0]}/watch`) throw (await wait()) ?? new Error('no connection')

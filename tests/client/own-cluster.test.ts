@@ -12,12 +12,27 @@ const CHECK = 'GET /v2/members'
 
 test.for([
   ['another cluster id', { clusterId: 'a' }, { clusterId: 'b' }, false],
-  ['etcd, with one id', {}, {}, true],
-  ['a twin', { founding: 'f' }, { founding: 'g' }, false],
+  ['etcd members with the same cluster id', {}, {}, true],
+  ['the same cluster id but another incarnation', { founding: 'f' }, { founding: 'g' }, false],
   ['a member that is not upgraded yet', { founding: 'f', disks: { m1: 'x' } }, {}, true],
-  ['twins that were both taken over from etcd', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'z' } }, false],
-  ['a twin that was taken over from etcd', { founding: 'f', disks: { m1: 'x' } }, { disks: { m1: 'z' } }, false],
-  ['a cluster from etcd with a new member', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'y', m3: 'z' } }, true],
+  [
+    'two clusters with the same id, both taken over from etcd',
+    { disks: { m1: 'x', m2: 'y' } },
+    { disks: { m2: 'z' } },
+    false,
+  ],
+  [
+    'two clusters with the same id, one taken over from etcd',
+    { founding: 'f', disks: { m1: 'x' } },
+    { disks: { m1: 'z' } },
+    false,
+  ],
+  [
+    'a cluster taken over from etcd that has a new member',
+    { disks: { m1: 'x', m2: 'y' } },
+    { disks: { m2: 'y', m3: 'z' } },
+    true,
+  ],
 ])('isSameCluster compares identities read from response headers: %s', ([, a, b, isSame]) => {
   const [one, other] = [a, b].map((identity) => {
     const pairs = identityHeaders({ clusterId: 'id', ...identity })

@@ -42,7 +42,7 @@ const ONCE: readonly (readonly [string, Call])[] = [
   ['createDir', (client) => client.createDir('/a')],
   ['members.add', (client) => client.members.add(['http://a:1'])],
   ['members.remove', (client) => client.members.remove('a')],
-  ['a request that is no read', (client) => client.request('PUT', '/v2/auth/enable')],
+  ['a raw PUT request', (client) => client.request('PUT', '/v2/auth/enable')],
 ]
 
 describe('retries after an error response', () => {

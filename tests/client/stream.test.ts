@@ -63,7 +63,7 @@ test('a view never shows a partial transaction when the stream ends in the middl
 })
 
 test.each([
-  ['another cluster answers', 70, 'other', 70],
+  ['another cluster responds', 70, 'other', 70],
   ['the store has lost its data', 10, 'one', 10],
 ])('a watch yields a resync when %s', async (_, index, cluster, resyncAt) => {
   const { client } = await scripted((response) => begin(response, index, cluster).write(line(index)))

@@ -6,7 +6,7 @@ import { affectsPath } from '../../src/client/watch/watch.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 
-function flat({ folders, values }, above: string): string[] {
+function flat({ subdirectories: folders, values }, above: string): string[] {
   const files = [...values].map(([name, value]) => `${above}${name}=${value}`)
   return [...files, ...[...folders].flatMap(([name, below]) => [above + name, ...flat(below, `${above}${name}/`)])]
 }

@@ -205,7 +205,7 @@ describe('a watch', () => {
 
   test.each([
     ['is refused', 403],
-    ['finds no majority at first', 500],
+    ['initially fails without a quorum', 500],
   ])('keeps using a lagging server when the quorum read that checks for lag %s', async (_, status) => {
     let [polls, questions] = [0, 0]
     const odd = await startOdd((request, response) => {

@@ -58,54 +58,63 @@ async function memberWithColour(): Promise<string> {
   return url
 }
 
-withNginx('it saves and follows changes, and a page on another port of that host changes nothing', async () => {
-  const member = await memberWithColour()
-  const url = await startNginx(member, FORWARDS)
-  const page = await openConsole(url, '#/keys/colour')
-  await savesAndSearches(page, member)
-  // With nothing to send yet, a proxy that buffers holds back even the headers of a watch.
-  await page.goto(`${url}/muster/console/#/services`)
-  await page.getByText('No services are registered').waitFor()
-  await cluster().client.put(member, '/services/web/one', { value: '10.0.0.1:80' })
-  await page.getByText('1 passing').first().waitFor()
+withNginx(
+  'behind nginx, the console saves and watches keys, and a page on another port of the same host cannot write',
+  async () => {
+    const member = await memberWithColour()
+    const url = await startNginx(member, FORWARDS)
+    const page = await openConsole(url, '#/keys/colour')
+    await savesAndSearches(page, member)
+    // With nothing to send yet, a proxy that buffers holds back even the headers of a watch.
+    await page.goto(`${url}/muster/console/#/services`)
+    await page.getByText('No services are registered').waitFor()
+    await cluster().client.put(member, '/services/web/one', { value: '10.0.0.1:80' })
+    await page.getByText('1 passing').first().waitFor()
 
-  const site = await serverThat((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end())
-  const other = await page.context().newPage()
-  await other.goto(site.replace('127.0.0.1', 'store.test'))
-  const answer = other.waitForResponse(`${url}/v2/keys/inbox`)
-  const post = (init: string) =>
-    other.evaluate(`fetch('${url}/v2/keys/inbox', { method: 'POST', ${init} }).then(() => 'sent', () => 'blocked')`)
-  await post("mode: 'no-cors', headers: { 'X-Muster-Console': '1' }")
-  expect((await answer).status()).toBe(403)
-  expect(await post("headers: { 'X-Muster-Console': '1' }")).toBe('blocked')
-  expect((await ask(member, 'GET', '/v2/keys/inbox')).status).toBe(404)
-})
+    const site = await serverThat((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end())
+    const other = await page.context().newPage()
+    await other.goto(site.replace('127.0.0.1', 'store.test'))
+    const answer = other.waitForResponse(`${url}/v2/keys/inbox`)
+    const post = (init: string) =>
+      other.evaluate(`fetch('${url}/v2/keys/inbox', { method: 'POST', ${init} }).then(() => 'sent', () => 'blocked')`)
+    await post("mode: 'no-cors', headers: { 'X-Muster-Console': '1' }")
+    expect((await answer).status()).toBe(403)
+    expect(await post("headers: { 'X-Muster-Console': '1' }")).toBe('blocked')
+    expect((await ask(member, 'GET', '/v2/keys/inbox')).status).toBe(404)
+  },
+)
 
-withNginx('a proxy that names another host is pointed out', async () => {
+withNginx('the console reports a proxy that sends the wrong X-Forwarded-Host', async () => {
   const url = await startNginx(await memberWithColour(), 'proxy_set_header X-Forwarded-Host inner.test;')
   const page = await openConsole(url, '#/keys/colour')
   await save(page, 'green')
   await page.getByText('its X-Forwarded-Host must be store.test. Nothing was changed.').waitFor()
 })
 
-withNginx('behind a session cookie it works, and says when the session has ended', async () => {
-  const member = await memberWithColour()
-  const url = await startNginx(member, 'if ($cookie_session != good) { return 302 /login; }')
-  const page = await openConsole(url, '#/keys/colour', { session: 'good' })
-  await savesAndSearches(page, member)
-  await page.context().clearCookies()
-  await save(page, 'red')
-  await page.getByText('Reload the page to log in there. Nothing was changed.').waitFor()
-  await page.getByText('This page may be out of date. A proxy in front of the cluster asks for a login.').waitFor()
-})
+withNginx(
+  'the console works behind a proxy that requires a session cookie, and reports when the session has ended',
+  async () => {
+    const member = await memberWithColour()
+    const url = await startNginx(member, 'if ($cookie_session != good) { return 302 /login; }')
+    const page = await openConsole(url, '#/keys/colour', { session: 'good' })
+    await savesAndSearches(page, member)
+    await page.context().clearCookies()
+    await save(page, 'red')
+    await page.getByText('Reload the page to log in there. Nothing was changed.').waitFor()
+    await page.getByText('This page may be out of date. A proxy in front of the cluster asks for a login.').waitFor()
+  },
+)
 
-withNginx('behind auth_basic it works, and with authentication enabled that login is the user', async () => {
-  const login = { username: 'root', password: 'secret' }
-  const open = await memberWithColour()
-  await savesAndSearches(await openConsole(await startNginx(open, BASIC), '#/keys/colour', { login }), open)
+withNginx(
+  'the console works behind nginx auth_basic, and uses the same credentials when cluster authentication is enabled',
+  async () => {
+    const login = { username: 'root', password: 'secret' }
+    const open = await memberWithColour()
+    await savesAndSearches(await openConsole(await startNginx(open, BASIC), '#/keys/colour', { login }), open)
 
-  const { url: closed } = await startWithUsers('secret', 'a')
-  await ask(closed, 'PUT', '/v2/keys/colour', 'root:secret', { value: 'blue' })
-  const page = await openConsole(await startNginx(closed, BASIC), '#/keys/colour', { login })
-  await savesAndSearches(page, closed, 'root:secret')
-})
+    const { url: closed } = await startWithUsers('secret', 'a')
+    await ask(closed, 'PUT', '/v2/keys/colour', 'root:secret', { value: 'blue' })
+    const page = await openConsole(await startNginx(closed, BASIC), '#/keys/colour', { login })
+    await savesAndSearches(page, closed, 'root:secret')
+  },
+)

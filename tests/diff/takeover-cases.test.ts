@@ -20,7 +20,7 @@ async function startLife(): Promise<EtcdLife> {
   return life
 }
 
-withEtcd('keys of API 3 count until the last of them is deleted', async () => {
+withEtcd('etcd data is reported as having v3 keys until the last v3 key is deleted', async () => {
   const life = await startLife()
   const ask = async (path: string, json: object): Promise<void> => {
     const answer = await fetch(`${life.first.url}/v3/kv/${path}`, { method: 'POST', body: JSON.stringify(json) })
@@ -40,22 +40,25 @@ withEtcd('keys of API 3 count until the last of them is deleted', async () => {
   expect(await usesApi3()).toBe(false)
 })
 
-withEtcd('a learner follows the advice of its error, gets all keys, and votes', async () => {
-  const life = await startLife()
-  await life.take({ kind: 'join', isPromoted: false })
-  await life.take({ kind: 'put', path: 'key', value: 'x', ttl: undefined, condition: '', shape: '' })
-  await life.stop('kill')
-  const initialCluster = Object.fromEntries(life.running.map(({ name, peerUrl }) => [name, peerUrl]))
-  const [voter, learner] = life.running.map(({ name, dataDir }) => ({ name, dataDir, initialCluster }))
-  await using first = await startServer(voter)
-  await expect(startServer(learner)).rejects.toThrow(/is a learner; .* --initial-cluster-state=existing/)
-  const dataDir = learner?.dataDir ?? ''
-  await rename(join(dataDir, 'member'), `${dataDir}-old`)
-  await using second = await startServer({ ...learner, initialClusterState: 'existing' })
-  expect(second.memberId).toBe(life.second?.id)
-  expect((await fetch(`${second.url}/v2/keys/key?quorum=true`)).status).toBe(200)
-  await eventually('the learner to vote', async () => {
-    const status = (await (await fetch(`${first.url}/muster/v1/status`)).json()) as { learners: readonly string[] }
-    return status.learners.length === 0
-  })
-})
+withEtcd(
+  'an etcd learner that is restarted as its error message advises receives all keys and becomes a voter',
+  async () => {
+    const life = await startLife()
+    await life.take({ kind: 'join', isPromoted: false })
+    await life.take({ kind: 'put', path: 'key', value: 'x', ttl: undefined, condition: '', shape: '' })
+    await life.stop('kill')
+    const initialCluster = Object.fromEntries(life.running.map(({ name, peerUrl }) => [name, peerUrl]))
+    const [voter, learner] = life.running.map(({ name, dataDir }) => ({ name, dataDir, initialCluster }))
+    await using first = await startServer(voter)
+    await expect(startServer(learner)).rejects.toThrow(/is a learner; .* --initial-cluster-state=existing/)
+    const dataDir = learner?.dataDir ?? ''
+    await rename(join(dataDir, 'member'), `${dataDir}-old`)
+    await using second = await startServer({ ...learner, initialClusterState: 'existing' })
+    expect(second.memberId).toBe(life.second?.id)
+    expect((await fetch(`${second.url}/v2/keys/key?quorum=true`)).status).toBe(200)
+    await eventually('the learner to vote', async () => {
+      const status = (await (await fetch(`${first.url}/muster/v1/status`)).json()) as { learners: readonly string[] }
+      return status.learners.length === 0
+    })
+  },
+)

@@ -172,7 +172,7 @@ test('reports the missing file and deletes no table when the checkpoint has no C
 
 describe.each([
   ['missing', (path: string) => rm(path)],
-  ['naming a file that is not there', (path: string) => writeFile(path, 'MANIFEST-999999\n')],
+  ['pointing to a missing file', (path: string) => writeFile(path, 'MANIFEST-999999\n')],
   ['empty', (path: string) => truncate(path, 0)],
 ])('a LevelDB CURRENT file that is %s', (_, damage) => {
   test.each(['db', KEYS])('causes no data loss in %s', async (folder) => {

@@ -95,14 +95,14 @@ async function cutLastRecord({ last }: Copy): Promise<void> {
 const ENDS_EARLY = /ends with record \d+, and record \d+ was on the disk/
 
 const REFUSED: Readonly<Record<string, readonly [Fault, RegExp]>> = {
-  'a last segment that is gone': [gone('segment'), ENDS_EARLY],
+  'a missing last segment': [gone('segment'), ENDS_EARLY],
   'an empty last segment': [emptied('segment'), ENDS_EARLY],
-  'a segment cut between two records': [cutLastRecord, ENDS_EARLY],
-  'a segment in the middle that is gone': [gone('segment', 1), /\.wal: records in front of byte 0 are lost/],
+  'a segment truncated at a record boundary': [cutLastRecord, ENDS_EARLY],
+  'a missing middle segment': [gone('segment', 1), /\.wal: records in front of byte 0 are lost/],
   'a changed record': [changed('segment', 50), /\.wal: (the record at byte 0 is not what was written|it ends with)/],
-  'no mark': [gone('mark'), /SYNCED: it is missing or damaged/],
-  'a mark cut to nothing': [emptied('mark'), /SYNCED: it is missing or damaged/],
-  'nothing but the mark': [
+  'a missing SYNCED file': [gone('mark'), /SYNCED: it is missing or damaged/],
+  'an empty SYNCED file': [emptied('mark'), /SYNCED: it is missing or damaged/],
+  'a SYNCED file without any segments': [
     async ({ directory }) =>
       Promise.all((await filesOf(directory, 'segment')).map((name) => rm(join(directory, name)))),
     /ends with record 0, and record \d+ was on the disk/,
@@ -113,11 +113,11 @@ const REFUSED: Readonly<Record<string, readonly [Fault, RegExp]>> = {
     older(KEYS, 'db/store/keys-1'),
     /stands at entry \d+, and the log begins after entry \d+/,
   ],
-  'a journal that is gone': [gone('journal'), /\.log: it is missing/],
+  'a missing journal': [gone('journal'), /\.log: it is missing/],
   'an empty journal': [emptied('journal'), /stands at entry \d+, and the log begins after entry \d+/],
-  'a changed record of the journal': [changed('journal', 50), /\.log: the record at byte 0 is not what was written/],
-  'a table that is gone': [gone('table'), /\.ldb: it is missing/],
-  'a MANIFEST that is gone': [gone('manifest'), /CURRENT: it is missing, or names no file that is there/],
+  'a changed journal record': [changed('journal', 50), /\.log: the record at byte 0 is not what was written/],
+  'a missing table': [gone('table'), /\.ldb: it is missing/],
+  'a missing MANIFEST': [gone('manifest'), /CURRENT: it is missing, or names no file that is there/],
   'no checkpoint': [without(KEYS), /keys-2: it is missing/],
   'no storage': [without('db/store'), /db\/store: it is missing/],
   ...Object.fromEntries(
@@ -147,17 +147,17 @@ test.each(Object.entries(REFUSED))(
 )
 
 const HARMLESS: Readonly<Record<string, Fault>> = {
-  'a changed bit behind the last record': async ({ last }) => {
+  'a changed bit after the last record': async ({ last }) => {
     const path = await last('segment')
     const bytes = await readFile(path)
     expect(bytes.at(-1)).toBe(0)
     await flipBit(path, bytes.length - 1)
   },
-  'a changed bit between the places of the mark': changed('mark', 300),
-  'a changed place of the mark': changed('mark', 3),
-  'a CURRENT that is gone': gone('current'),
-  'a history that is gone': without('db/store/history'),
-  'nothing in db but the storage': async ({ directory }) =>
+  'a changed bit between the slots of the SYNCED file': changed('mark', 300),
+  'one damaged slot in the SYNCED file': changed('mark', 3),
+  'a missing CURRENT file': gone('current'),
+  'a missing history directory': without('db/store/history'),
+  'a db directory that contains only db/store': async ({ directory }) =>
     Promise.all((await filesOf(directory, 'lock database')).map((name) => rm(join(directory, name)))),
 }
 

@@ -14,7 +14,7 @@ const CHANGES = 200
 const KILL_EVERY = 40
 const withNginx = test.skipIf(!isInstalled('nginx'))
 
-withNginx('with nginx, which has to be installed: the README', async () => {
+withNginx('the commands in the README of the configuration example work (requires nginx)', async () => {
   const { blocks, start, run } = await openExample('configuration')
   const [members = '', names = '', first = '', render = '', ask = '', change = '', back = ''] = blocks
   expect(blocks, 'run the new block here').toHaveLength(7)
@@ -29,7 +29,7 @@ withNginx('with nginx, which has to be installed: the README', async () => {
   await eventually('the old settings', async () => (await run(ask)) === before)
 })
 
-withNginx('with nginx, which has to be installed: no reload sees a mixed state while leaders are killed', async () => {
+withNginx('no reload sees a partly applied change while leaders are killed (requires nginx)', async () => {
   const { cluster, start: startMembers } = await planThree()
   await startMembers()
   const { blocks, folder, start, run } = await openExample('configuration')

@@ -20,31 +20,31 @@ test('accepts the same change at the same index from several clients', () => {
 })
 
 test.for<[name: string, breakPromise: (ledger: Ledger) => void]>([
-  ['a value that nobody wrote', (it) => it.saw('a reader', '/d/k', 'x', 5)],
-  ['a value of another key', (it) => it.saw('a reader', '/d/other', 'a', 5)],
+  ['a value that was never written', (it) => it.saw('a reader', '/d/k', 'x', 5)],
+  ['a value that was written to another key', (it) => it.saw('a reader', '/d/other', 'a', 5)],
   [
-    'two changes with one index',
+    'two changes with the same index',
     (it) => {
       it.saw('a reader', '/d/k', 'a', 5)
       it.saw('a reader', '/d/k', 'b', 5)
     },
   ],
   [
-    'a write that took place twice',
+    'a write that was applied twice',
     (it) => {
       it.saw('a reader', '/d/k', 'a', 5)
       it.saw('a reader', '/d/k', 'a', 7)
     },
   ],
   [
-    'a write that went before an earlier one',
+    'a write that was ordered before an earlier write',
     (it) => {
       it.wrote('a writer', 5, it.answeredIndex)
       it.wrote('a writer', 4, it.answeredIndex)
     },
   ],
   [
-    'a quorum read that lacks an answered write',
+    'a quorum read that misses an acknowledged write',
     (it) => {
       it.wrote('a writer', 5, it.answeredIndex)
       it.read('a reader', 4, it.answeredIndex)

@@ -16,13 +16,13 @@ const read = (calledMs: number, returnedMs: number, value: State): Operation => 
 const NEVER = Number.POSITIVE_INFINITY
 
 test.for<[name: string, operations: readonly Operation[]]>([
-  ['nothing happened', []],
-  ['one after the other', [write(0, 1, 'a'), read(2, 3, 'a'), write(4, 5, 'b'), read(6, 7, 'b')]],
+  ['no operations', []],
+  ['sequential operations', [write(0, 1, 'a'), read(2, 3, 'a'), write(4, 5, 'b'), read(6, 7, 'b')]],
   ['a read during a write sees the old value', [write(0, 1, 'a'), write(2, 9, 'b'), read(3, 4, 'a')]],
   ['a read during a write sees the new value', [write(0, 1, 'a'), write(2, 9, 'b'), read(3, 4, 'b')]],
-  ['writes at once take effect in either order', [write(0, 9, 'a'), write(0, 9, 'b'), read(10, 11, 'a')]],
-  ['a write of unknown fate never happened', [write(0, NEVER, 'a'), read(5, 6, null)]],
-  ['a write of unknown fate happened late', [write(0, NEVER, 'a'), read(5, 6, null), read(7, 8, 'a')]],
+  ['concurrent writes take effect in either order', [write(0, 9, 'a'), write(0, 9, 'b'), read(10, 11, 'a')]],
+  ['a write with an unknown outcome is never applied', [write(0, NEVER, 'a'), read(5, 6, null)]],
+  ['a write with an unknown outcome is applied late', [write(0, NEVER, 'a'), read(5, 6, null), read(7, 8, 'a')]],
 ])('accepts a linearizable history: %s', ([, operations]) => {
   expect(checkLinearizable(operations)).toEqual({ is: 'linearizable' })
 })
@@ -30,11 +30,14 @@ test.for<[name: string, operations: readonly Operation[]]>([
 test.for<[name: string, operations: readonly Operation[]]>([
   ['a lost write', [write(0, 1, 'a'), read(2, 3, null)]],
   ['a stale read', [write(0, 1, 'a'), write(2, 3, 'b'), read(4, 5, 'a')]],
-  ['a value from nowhere', [write(0, 1, 'a'), read(2, 3, 'x')]],
-  ['a value before it was written', [read(0, 1, 'a'), write(2, 3, 'a')]],
-  ['the new value, then the old', [write(0, 1, 'a'), write(2, 99, 'b'), read(3, 4, 'b'), read(5, 6, 'a')]],
+  ['a read of a value that was never written', [write(0, 1, 'a'), read(2, 3, 'x')]],
+  ['a read of a value before it was written', [read(0, 1, 'a'), write(2, 3, 'a')]],
   [
-    'a write of unknown fate that happened twice',
+    'a read of the new value, then of the old value',
+    [write(0, 1, 'a'), write(2, 99, 'b'), read(3, 4, 'b'), read(5, 6, 'a')],
+  ],
+  [
+    'a write with an unknown outcome that is applied twice',
     [write(0, NEVER, 'a'), read(1, 2, 'a'), write(3, 4, 'b'), read(5, 6, 'a')],
   ],
 ])('rejects a non-linearizable history: %s', ([, operations]) => {
@@ -133,18 +136,18 @@ test('accepts a consistent history built from keys API responses', () => {
 
 test.for<[name: string, steps: Parameters<typeof historyOf>[0]]>([
   [
-    'a write that found an older value',
+    'a write that reports a stale previous value',
     [
       [{ is: 'write', value: 'a' }, changed('a')],
       [{ is: 'write', value: 'b' }, changed('b')],
     ],
   ],
   [
-    'a swap refused for a value that is not there',
+    'a compare-and-swap that fails against a value that was never stored',
     [[{ is: 'write', value: 'b', ifValue: 'x' }, error(101, '[x != a]')]],
   ],
   [
-    'a swap of unknown fate that cannot have taken place',
+    'a compare-and-swap with an unknown outcome that takes effect despite a false condition',
     [
       [{ is: 'write', value: 'a' }, changed('a')],
       [{ is: 'write', value: 'b', ifValue: 'x' }],

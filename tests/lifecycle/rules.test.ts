@@ -183,5 +183,5 @@ test('the lifecycle invariants hold for any order of checks, exits, signals, ver
       throw new Error(`TEST_SEED=${seed}: ${cause.message}\n${world.trace.slice(-20).join('\n')}`, { cause })
     }
   }
-  expect([...seen]).toEqual(expect.arrayContaining(['list', 'verdict', 'SIGTERM', 'SIGINT', 'SIGKILL', 'end']))
+  expect([...seen]).toEqual(expect.arrayContaining(['list', 'trialEnded', 'SIGTERM', 'SIGINT', 'SIGKILL', 'end']))
 })

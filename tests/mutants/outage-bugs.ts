@@ -29,7 +29,13 @@ export const OUTAGE_BUGS: readonly Bug[] = [
     'RELEASE_GRACE_MS_MAX = 15_000',
     'RELEASE_GRACE_MS_MAX = 0',
   ),
-  bug(8, 'a service of two is not held', LAST_RESORT, 'WHOLE_SERVICE_INSTANCES_MIN = 2', 'WHOLE_SERVICE_INSTANCES_MIN = 3'),
+  bug(
+    8,
+    'a service of two is not held',
+    LAST_RESORT,
+    'WHOLE_SERVICE_INSTANCES_MIN = 2',
+    'WHOLE_SERVICE_INSTANCES_MIN = 3',
+  ),
   bug(
     8,
     'an agent does not put back what has expired',

@@ -17,7 +17,7 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     1,
     'a release with other paths takes a refused value',
     'src/agents/rollout/coordinator.ts',
-    'others.some(refusalIn)',
+    'others.some(rejectedVersionOf)',
     'others.length < 0',
   ),
   bug(

@@ -242,12 +242,12 @@ describe('codec', () => {
     test.each<[string, string, (section: Buffer) => void]>([
       ['an unknown kind', 'entry.kind', (s) => s.writeUInt8(3, second)],
       ['an origin that is not in the table', 'entry.origin', (s) => s.writeUInt16LE(1, second + 1)],
-      ['a term that falls', 'entry.term', (s) => s.writeDoubleLE(0, second + 3)],
-      ["a term beyond the sender's", 'entry.term', (s) => s.writeDoubleLE(2, second + 3)],
-      ['a term that is no integer', 'entry.term', (s) => s.writeDoubleLE(1.5, second + 3)],
-      ['a term that is no number', 'entry.term', (s) => s.writeDoubleLE(Number.NaN, second + 3)],
-      ['a stamp that falls', 'entry.stampMs', (s) => s.writeDoubleLE(59, second + 11)],
-      ['a stamp beyond all integers', 'entry.stampMs', (s) => s.writeDoubleLE(2 ** 53, second + 11)],
+      ['a decreasing term', 'entry.term', (s) => s.writeDoubleLE(0, second + 3)],
+      ["a term higher than the sender's", 'entry.term', (s) => s.writeDoubleLE(2, second + 3)],
+      ['a non-integer term', 'entry.term', (s) => s.writeDoubleLE(1.5, second + 3)],
+      ['a NaN term', 'entry.term', (s) => s.writeDoubleLE(Number.NaN, second + 3)],
+      ['a decreasing timestamp', 'entry.stampMs', (s) => s.writeDoubleLE(59, second + 11)],
+      ['a timestamp above the safe integer range', 'entry.stampMs', (s) => s.writeDoubleLE(2 ** 53, second + 11)],
       ['a negative seq', 'entry.seq', (s) => s.writeDoubleLE(-1, second + 19)],
       ['data longer than the section', 'entry.data', (s) => s.writeUInt32LE(2, second + 31)],
       [
@@ -258,7 +258,7 @@ describe('codec', () => {
           s.writeUInt32LE(crc32(''), second + 27)
         },
       ],
-      ['data that are not those of its checksum', 'entry.checksum', (s) => s.writeUInt32LE(1, second + 27)],
+      ['data that does not match its checksum', 'entry.checksum', (s) => s.writeUInt32LE(1, second + 27)],
     ])('an entry with %s is rejected, and the error names the field %s', (_what, field, change) => {
       expect(refusedField(withSection(() => {}))).toBeUndefined()
       expect(refusedField(withSection(change))).toBe(field)

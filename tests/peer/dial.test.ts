@@ -7,7 +7,7 @@ function failure(code: string): Error {
 }
 
 test.each([
-  ['one address that refused', failure('ECONNREFUSED'), 'MUSTER_PEER_REFUSED'],
+  ['the only address refused', failure('ECONNREFUSED'), 'MUSTER_PEER_REFUSED'],
   [
     'all addresses refused',
     new AggregateError([failure('ECONNREFUSED'), failure('ECONNREFUSED')]),
@@ -18,8 +18,8 @@ test.each([
     new AggregateError([failure('ECONNREFUSED'), failure('EHOSTUNREACH')]),
     'MUSTER_PEER_UNREACHABLE',
   ],
-  ['a reset', failure('ECONNRESET'), 'MUSTER_PEER_UNREACHABLE'],
-  ['a name that is not known', failure('ENOTFOUND'), 'MUSTER_PEER_UNREACHABLE'],
+  ['a connection reset', failure('ECONNRESET'), 'MUSTER_PEER_UNREACHABLE'],
+  ['an unknown host name', failure('ENOTFOUND'), 'MUSTER_PEER_UNREACHABLE'],
 ])('maps a connection failure to the right peer error code: %s', (_what, error, code) => {
   expect(connectError('http://x:1', error, undefined)).toMatchObject({ code, cause: error })
 })

@@ -29,27 +29,45 @@ describe('handshake request', () => {
 
   test.each([
     ['another cluster', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER', ['cluster id', 'c1', 'c2']],
-    ['meant for another member', { 'muster-to': 'd' }, 409, 'MUSTER_PEER_WRONG_MEMBER', ['member id', 'b', 'd']],
-    ['from ourselves', { 'muster-from': 'b' }, 409, 'MUSTER_PEER_WRONG_MEMBER', ['own member id', 'b']],
-    ['from no id', { 'muster-from': 'B!' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-from', 'B!']],
+    ['addressed to another member', { 'muster-to': 'd' }, 409, 'MUSTER_PEER_WRONG_MEMBER', ['member id', 'b', 'd']],
     [
-      'another heartbeat',
+      "sent with the receiver's own member id",
+      { 'muster-from': 'b' },
+      409,
+      'MUSTER_PEER_WRONG_MEMBER',
+      ['own member id', 'b'],
+    ],
+    ['an invalid sender id', { 'muster-from': 'B!' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-from', 'B!']],
+    [
+      'a different heartbeat interval',
       { 'muster-heartbeat-ms': '200' },
       409,
       'MUSTER_PEER_SETTINGS',
       ['heartbeat-interval', '100 ms', '200 ms'],
     ],
     [
-      'another election timeout',
+      'a different election timeout',
       { 'muster-election-ms': '5000' },
       409,
       'MUSTER_PEER_SETTINGS',
       ['election-timeout', '1000 ms', '5000 ms'],
     ],
-    ['a later protocol', { 'muster-protocol': '5-6' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '3-4', '5-6']],
-    ['a protocol of no sense', { 'muster-protocol': 'x' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol', 'x']],
-    ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
-    ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
+    [
+      'a newer protocol version',
+      { 'muster-protocol': '5-6' },
+      409,
+      'MUSTER_PEER_PROTOCOL',
+      ['protocol version', '3-4', '5-6'],
+    ],
+    [
+      'a malformed protocol range',
+      { 'muster-protocol': 'x' },
+      400,
+      'MUSTER_PEER_BAD_HANDSHAKE',
+      ['muster-protocol', 'x'],
+    ],
+    ['a reversed protocol range', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
+    ['protocol version 0', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
   ])('is rejected with an error that names the problem: %s', (_what, change, status, code, named) => {
     const refusal = checkHandshakeRequest({ ...fromAlice, ...change }, bob, everybody)
     expect(refusal).toMatchObject({ status, code })
@@ -128,7 +146,7 @@ describe('handshake response', () => {
   test.each([
     ['another member', { 'muster-from': 'd' }, 'MUSTER_PEER_WRONG_MEMBER'],
     ['another cluster', { 'muster-cluster-id': 'c2' }, 'MUSTER_PEER_CLUSTER'],
-    ['a protocol that we do not speak', { 'muster-protocol': '7-7' }, 'MUSTER_PEER_BAD_HANDSHAKE'],
+    ['an unsupported protocol version', { 'muster-protocol': '7-7' }, 'MUSTER_PEER_BAD_HANDSHAKE'],
   ])('is rejected if it names %s', (_what, change, code) => {
     expect(checkHandshakeResponse({ ...consent, ...change }, alice, b)).toMatchObject({ code })
   })

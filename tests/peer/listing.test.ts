@@ -46,10 +46,10 @@ test('parses 64-bit ids exactly, and does not mistake text in a name for an id',
 })
 
 test.each([
-  ['no list', '{}', 200, 'c1'],
-  ['no JSON', 'x', 200, 'c1'],
-  ['an id that is none', '[{"id":0}]', 200, 'c1'],
-  ['another status', '[]', 500, 'c1'],
+  ['not an array', '{}', 200, 'c1'],
+  ['not JSON', 'x', 200, 'c1'],
+  ['an invalid member id', '[{"id":0}]', 200, 'c1'],
+  ['status 500', '[]', 500, 'c1'],
   ['no cluster id', '[]', 200, ''],
 ] as const)('rejects an invalid member list response: %s', async (_, body, status, clusterId) => {
   await expect(fetchListing(await answering(body, status, clusterId), undefined, 5000)).rejects.toThrow()

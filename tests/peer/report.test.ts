@@ -14,7 +14,7 @@ import { TcpProxy } from '../support/tcp-proxy.ts'
 async function reporting(isMember = true) {
   const asked: number[] = []
   const port = {
-    fetchReport: async (sinceMs: number) => {
+    report: async (sinceMs: number) => {
       asked.push(sinceMs)
       return REPORT
     },
@@ -74,18 +74,18 @@ test('the client tries the next URL when a different server responds at the firs
 })
 
 test.each([
-  ['nothing', ''],
-  ['no JSON', '<html>'],
+  ['an empty body', ''],
+  ['not JSON', '<html>'],
   ['null', 'null'],
-  ['a list', '[]'],
+  ['an array', '[]'],
   ['an unknown role', JSON.stringify({ ...REPORT, role: 'king' })],
-  ['a term in words', JSON.stringify({ ...REPORT, term: 'three' })],
-  ['alarms that are none', JSON.stringify({ ...REPORT, alarms: [null] })],
+  ['a non-numeric term', JSON.stringify({ ...REPORT, term: 'three' })],
+  ['malformed alarms', JSON.stringify({ ...REPORT, alarms: [null] })],
   [
     'too many samples',
     JSON.stringify({ ...REPORT, figures: { ...REPORT.figures, values: { reads: new Array(2_000).fill(1) } } }),
   ],
-  ['more than anybody reads', `{"role":"${'x'.repeat(5_000_000)}"}`],
+  ['an oversized body', `{"role":"${'x'.repeat(5_000_000)}"}`],
 ])('the client returns no report when the response is invalid: %s', async (_, body) => {
   const url = await serverThat((_request, response) => response.end(body))
   expect(await askerOf(url).fetchReport(0, 2_000)).toBeUndefined()

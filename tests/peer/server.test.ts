@@ -178,8 +178,12 @@ describe('an unknown client', () => {
   })
 
   test.each([
-    ['another path', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), '/members'), 404],
-    ['another verb', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'), 404],
+    ['the wrong path', upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), '/members'), 404],
+    [
+      'the wrong HTTP method',
+      upgradeRequest(handshakeRequestHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'),
+      404,
+    ],
     ['no handshake', upgradeRequest({}), 400],
   ])('is rejected when it requests an upgrade with %s', async (_what, request, status) => {
     const a = await member({ id: 'a' })
@@ -239,7 +243,7 @@ describe('an inbound stream', () => {
   })
 
   test.each<[string, string, Uint8Array]>([
-    ['a message of no sense', 'MUSTER_PEER_BAD_MESSAGE', frames(Buffer.from('no message'))],
+    ['a malformed message', 'MUSTER_PEER_BAD_MESSAGE', frames(Buffer.from('no message'))],
     ['a frame of 4 GiB', 'MUSTER_PEER_BAD_FRAME', Buffer.alloc(4, 0xff)],
   ])('is closed with one log line when it carries %s', async (_what, code, bytes) => {
     const a = await member({ id: 'a' })

@@ -371,8 +371,8 @@ describe('an invalid snapshot request', () => {
   const greeting = handshakeRequestHeaders(identityOf('a'), memberId('b'))
 
   test.each([
-    ['another cluster', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER'],
-    ['a message of no sense', { 'muster-message': 'AAAA' }, 400, 'MUSTER_PEER_BAD_MESSAGE'],
+    ['the wrong cluster id', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER'],
+    ['a malformed message', { 'muster-message': 'AAAA' }, 400, 'MUSTER_PEER_BAD_MESSAGE'],
     ['no message', { 'muster-message': '' }, 400, 'MUSTER_PEER_BAD_MESSAGE'],
   ])('is rejected before it reaches the sink if it has %s', async (_what, headers, status, code) => {
     const { sink, staged } = collectingSink()

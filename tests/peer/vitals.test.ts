@@ -6,7 +6,7 @@ import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
 import { REPORT, reportingMember, serverThat } from '../support/reporting-member.ts'
 
-const REPORTS = { fetchReport: async () => REPORT, transferLeadership: async () => undefined }
+const REPORTS = { report: async () => REPORT, transferLeadership: async () => undefined }
 const OWN: MemberVitals = { room: 'low', wallMs: 1_700_000_000_000.5 }
 
 function askerOf(url: string): PeerClient {

@@ -35,8 +35,8 @@ test('a slow lookup continues after its caller times out, and serves the next ca
 test.each([
   ['hangs', () => {}, 'a'],
   ['fails', ({ fail }) => fail(new Error('EAI_AGAIN')), 'a'],
-  ['has moved', ({ answer }) => answer(['new']), 'new'],
-])('returns the most recent successful result when a host name %s', async (_, react, address) => {
+  ['returns a new address', ({ answer }) => answer(['new']), 'new'],
+])('returns the most recent successful result when a host name lookup %s', async (_, react, address) => {
   const { names, asked, learn } = resolver()
   await learn('a', 0)
   const found = names.addressesOf('a')

@@ -17,17 +17,21 @@ function utf16(text: string, isBig: boolean): Buffer {
 test.each([
   ['UTF-8', Buffer.from(TEXT)],
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
-  ['UTF-16 as Windows has it', utf16(TEXT, false)],
-  ['UTF-16 the other way round', utf16(TEXT, true)],
+  ['little-endian UTF-16, as written by Windows', utf16(TEXT, false)],
+  ['big-endian UTF-16', utf16(TEXT, true)],
 ])('decodes %s', (_, bytes) => {
   expect(decodeText(bytes)).toBe(TEXT)
 })
 
 test.each([
-  ['a code page', Buffer.from('a: 1\nb: 2\nname: gr\xf6\xdfe\n', 'latin1'), 'line 3 is not UTF-8; save it as UTF-8'],
-  ['a cut character', Buffer.from('ö').subarray(0, 1), 'line 1 is not UTF-8; save it as UTF-8'],
-  ['UTF-16 without a mark', utf16('name: a', false).subarray(2), 'UTF-16 without a byte-order mark; save it as UTF-8'],
-  ['half a character of UTF-16', utf16('a', false).subarray(0, 3), 'does not go on so'],
+  ['Latin-1 text', Buffer.from('a: 1\nb: 2\nname: gr\xf6\xdfe\n', 'latin1'), 'line 3 is not UTF-8; save it as UTF-8'],
+  ['a truncated UTF-8 character', Buffer.from('ö').subarray(0, 1), 'line 1 is not UTF-8; save it as UTF-8'],
+  [
+    'UTF-16 without a byte-order mark',
+    utf16('name: a', false).subarray(2),
+    'UTF-16 without a byte-order mark; save it as UTF-8',
+  ],
+  ['a truncated UTF-16 character', utf16('a', false).subarray(0, 3), 'does not go on so'],
 ])('rejects %s, with the reason in the error', (_, bytes, reason) => {
   expect(() => decodeText(bytes)).toThrow(reason)
 })

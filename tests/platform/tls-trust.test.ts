@@ -25,10 +25,10 @@ const side = {
 }
 
 const CALLERS = {
-  'the library': (url) => clientOf([url], oneAttempt).get('/a'),
+  'the client library': (url) => clientOf([url], oneAttempt).get('/a'),
   'an agent': (url) => clientOf([url], { ...oneAttempt, lean: true }).get('/a'),
-  'a command': (url) => shortClientOf([url], oneAttempt).get('/a'),
-  'a member, at the peer port': (url) => fetchListing(url, side, 30_000),
+  'a CLI command': (url) => shortClientOf([url], oneAttempt).get('/a'),
+  'a member that dials a peer': (url) => fetchListing(url, side, 30_000),
   'a health check': (url) => checkHttp({ kind: 'http', url, ca }, AbortSignal.timeout(30_000)),
   registrator: (url) => requestEngine(engineTarget(url, { ca }), { method: 'GET', path: '/', timeoutMs: 30_000 }),
   'muster healthcheck': (url) =>

@@ -428,7 +428,7 @@ describe('a leader that learns of committed entries missing from its log', () =>
     raft.step(appendReply('2', 3, { term: 2 }))
     raft.step(claim)
     turns(raft)
-    expect(raft.logConflict).toEqual({ kind: 'lacking', member: three, term: 2, index: 5 })
+    expect(raft.logConflict).toEqual({ kind: 'missingEntries', member: three, term: 2, index: 5 })
     raft.propose([makeProposal()])
     expect(messagesOf(turn(raft), 'append').map(({ to }) => to)).toEqual(['2'])
     ticks(raft, CONFIG.electionTicks * 3)

@@ -4,7 +4,7 @@ import { makeReplica, turns } from './builders.ts'
 
 test.each([
   ['ahead by years', 2_000_000_000_000],
-  ['at its beginning', 0],
+  ['at the Unix epoch', 0],
 ])('a key expires by the cluster clock, even when the wall clock is %s', (_, wallMs) => {
   let nowMs = 0
   const clock = { monotonicMs: () => nowMs, wallMs: () => wallMs }

@@ -26,8 +26,8 @@ async function heal(world) {
 
 describe.each([1.2, 2.5])('disks whose sync takes %f election timeouts', (factor) => {
   test.each([
-    ['a lone member', 1, false],
-    ['three members', 3, false],
+    ['the only member', 1, false],
+    ['all three members', 3, false],
     ['the followers of a fast leader', 3, true],
   ])('cause no failed write and no election (slow: %s)', async (_, size, isLeaderFast) => {
     for (const seed of SEEDS) {

@@ -59,9 +59,9 @@ test('advancing the index changes no keys or statistics and sends no events to w
 })
 
 test.each([
-  ['of the time before', 2],
-  ['between, which only another cluster knows', 20],
-  ['that the index was taken to', 50],
+  ['from before the advance', 2],
+  ['in the range that the advance skipped', 20],
+  ['equal to the target of the advance', 50],
 ])('a watch fails with "cleared" when it starts from an index %s', (_which, since) => {
   const rig = rigAt(5)
   rig.apply({ kind: 'advanceIndex', to: 50 })

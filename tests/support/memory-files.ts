@@ -4,7 +4,7 @@
  * Simulates power cuts. Any subset of the sectors of an append in progress may survive. A database batch survives completely or not at all.
  * Removed files may reappear, and the sync mark may lag. The caller decides when a sync completes.
  */
-import { ANY_KEY_LOST, dataDamaged } from '../../src/disk/errors.ts'
+import { ANY_KEY_MAY_BE_LOST, dataDamaged } from '../../src/disk/errors.ts'
 import type { AppendFile, CheckpointDb, Files } from '../../src/disk/files.ts'
 import { Storage } from '../../src/disk/storage.ts'
 import type { DiskSpace } from '../../src/disk/usage.ts'
@@ -90,7 +90,7 @@ export class MemoryFiles {
         access.isOver?.() ? new Promise<never>(() => {}) : act(...parts)
     const damaged: Files['damageError'] = (damage) => dataDamaged('memory', damage)
     const found = <T>(file: string, content: T | undefined): T => {
-      if (content === undefined) throw damaged({ file, what: 'it is missing', missing: ANY_KEY_LOST })
+      if (content === undefined) throw damaged({ file, what: 'it is missing', missing: ANY_KEY_MAY_BE_LOST })
       return content
     }
     const change = (act: () => void) => (access.isOver?.() ? undefined : act())

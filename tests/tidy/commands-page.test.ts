@@ -16,8 +16,8 @@ test('docs/commands.md lists every environment variable that the commands read',
   const source = [...listFiles('bin/muster'), ...listFiles('src/agents')].map(read).join('\n')
   const found = (pattern: RegExp) => [...source.matchAll(pattern)].map(([, name]) => name)
   const names = [
-    ...found(/ourVariable\('(\w+)'/g).map((name) => `MUSTER_${name}`),
-    ...found(/(?:\bvariable\(|\benv\[)'(\w+)'/g),
+    ...found(/musterEnv\('(\w+)'/g).map((name) => `MUSTER_${name}`),
+    ...found(/(?:\bfirstEnv\(|\benv\[)'(\w+)'/g),
     ...found(/'((?:ETCD|ETCDCTL|CONFD)_\w+)'/g),
   ]
   expect(names).toContain('MUSTER_ENDPOINTS')

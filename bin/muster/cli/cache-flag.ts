@@ -9,6 +9,7 @@ import type { ClientOptions } from '../../../src/client/options.ts'
 export interface CacheFlags {
   readonly cacheDir?: string
   readonly onetime?: boolean
+  /** With `--onetime`, use the cached keys if the store is unreachable. */
   readonly allowCached?: boolean
 }
 

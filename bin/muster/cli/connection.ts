@@ -33,6 +33,7 @@ import type { StaleFlags } from './stale.ts'
 export interface ConnectionFlags extends EndpointFlags, StaleFlags {
   /** `USER[:PASSWORD]`. */
   readonly username?: string
+  /** An alternative to `username`, which takes precedence. */
   readonly user?: string
   readonly passwordFile?: string
   readonly tokenFile?: string
@@ -226,7 +227,8 @@ function resolveTokenAuth(flags: ConnectionFlags, endpoints: readonly string[]):
   if (hasUser && flags.tokenFile) throw new RangeError('give --token-file or a user, not both')
   if (hasUser) return undefined
   if (flags.tokenFile) return authFromFile(flags.tokenFile)
-  const [tokenFile, token] = [musterEnv('TOKEN_FILE'), musterEnv('TOKEN')]
+  const tokenFile = musterEnv('TOKEN_FILE')
+  const token = musterEnv('TOKEN')
   const connection = connectionFileFor(flags, false, tokenFile ?? token ?? musterEnv('USERNAME'))
   if (connection?.token === undefined)
     return tokenFile === undefined ? (token === undefined ? undefined : { token }) : authFromFile(tokenFile)

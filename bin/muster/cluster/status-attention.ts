@@ -69,7 +69,8 @@ function formatItem({ severity, text, steps }: AttentionItem): readonly string[]
     ...(severity === 'critical' ? heading.map((line) => colorize('red', line)) : heading),
     // A command is never wrapped, so that it can be copied.
     ...steps.flatMap(({ text, command }) => {
-      const [advice, line] = [`    ${text}:`, printable(commandLine(command))]
+      const advice = `    ${text}:`
+      const line = printable(commandLine(command))
       return advice.length + line.length < LINE_WIDTH ? `${advice} ${line}` : [advice, `      ${line}`]
     }),
   ]

@@ -31,6 +31,7 @@ export interface RelayedStatus {
   /** The reason why the member is not serving clients yet. Null if it is serving. Undefined if it runs release 1.3.0. */
   readonly starting: string | null | undefined
   readonly healthy: boolean
+  /** The number of Raft entries by which the member trails the most advanced member. */
   readonly lag: number
   readonly memoryBytes: number | undefined
 }

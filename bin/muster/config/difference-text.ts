@@ -70,7 +70,8 @@ function diffValues(before: string, after: string): readonly string[] {
 /** Returns the part of each text from the first difference to the last, with some context. */
 function differingParts(before: string, after: string): readonly [string, string] {
   const shorter = Math.min(before.length, after.length)
-  let [prefixLength, suffixLength] = [0, 0]
+  let prefixLength = 0
+  let suffixLength = 0
   while (prefixLength < shorter && before[prefixLength] === after[prefixLength]) prefixLength += 1
   while (prefixLength + suffixLength < shorter && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
     suffixLength += 1

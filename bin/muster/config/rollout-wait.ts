@@ -36,6 +36,7 @@ export interface RolloutWaitFlags {
   readonly group?: string
   /** Milliseconds. */
   readonly waitTimeout?: number
+  /** False with `--no-values`, which keeps the values of keys out of the output. */
   readonly values: boolean
 }
 

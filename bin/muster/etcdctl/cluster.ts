@@ -61,6 +61,7 @@ export interface EtcdctlResponse {
   /** `X-Etcd-Index`. */
   readonly index: number
   readonly text: string
+  /** The reason why the member denied access, used in the hint for a 401 response. */
   readonly denial?: string | undefined
   /** The member reported that its data may be stale, and no up-to-date member was found. */
   readonly isStale: boolean

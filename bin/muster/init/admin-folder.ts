@@ -37,6 +37,7 @@ export interface ClusterRecord {
   readonly rootTokenHash: string
   /** The members that have a folder. `seats` is the field's name in the file. */
   readonly seats: readonly MemberSpec[]
+  /** The time at which the root token was created, in milliseconds since 1970. */
   readonly rootTokenSinceMs?: number
   /** The cluster has been bootstrapped and seen running, so members may only join it and must not bootstrap it again. */
   readonly isFounded?: boolean
@@ -86,7 +87,8 @@ export class AdminFolder {
     if (!(await makeFolder(path))) throw existsError(path)
     const changes = new PendingFiles()
     for (const name of CA_NAMES) {
-      const [{ cert, key }, files] = [await newCa(name), defaultCaFiles(name)]
+      const { cert, key } = await newCa(name)
+      const files = defaultCaFiles(name)
       await changes.set(join(path, files.key), key, FileMode.secret)
       await changes.set(join(path, files.cert), cert)
       if (name === 'ca')

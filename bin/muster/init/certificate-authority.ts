@@ -19,6 +19,7 @@ const LOOPBACK_HOSTS = ['localhost', '127.0.0.1']
 export interface CertificateRequest {
   readonly name: string
   readonly hosts: readonly string[]
+  /** The validity period of the certificate, in days. */
   readonly days: number
   /** The earliest allowed start of validity. Certificates for this name that start earlier have been revoked. */
   readonly notBeforeMinMs: number

@@ -32,6 +32,7 @@ export interface InitPlan {
 }
 
 export interface FolderPlanOptions {
+  /** The validity period of new certificates, in days. If undefined, the cluster description sets it. */
   readonly days?: number | undefined
   /** Defaults to all members in the description. */
   readonly specs?: readonly MemberSpec[]
@@ -45,7 +46,9 @@ export interface FolderPlanOptions {
 export async function planFolders(adminFolder: AdminFolder, planOptions: FolderPlanOptions): Promise<InitPlan> {
   const { description } = adminFolder
   const { specs = description.memberSpecs, servingUrls = [] } = planOptions
-  const [changes, cas, rootToken] = [new PendingFiles(), await readCas(adminFolder), adminFolder.recordRootToken()]
+  const changes = new PendingFiles()
+  const cas = await readCas(adminFolder)
+  const rootToken = adminFolder.recordRootToken()
   for (const { name } of adminFolder.record.seats)
     if (!specs.some((spec) => spec.name === name)) revokeMember(adminFolder, name)
   const initialCluster = specs.map((spec) => `${spec.name}=${advertisedPeerUrl(spec, description.allowsPlainHttp)}`)
@@ -83,7 +86,8 @@ export async function planFolders(adminFolder: AdminFolder, planOptions: FolderP
 
 /** Plans new certificates without touching the options, because a folder may have been moved to its machine and edited there. */
 export async function planRenewal(adminFolder: AdminFolder, days: number | undefined): Promise<InitPlan> {
-  const [changes, cas] = [new PendingFiles(), await readCas(adminFolder)]
+  const changes = new PendingFiles()
+  const cas = await readCas(adminFolder)
   const instructions: string[] = []
   const otherFiles = new Set<string>()
   for (const spec of adminFolder.record.seats) {
@@ -129,7 +133,8 @@ export function certificateHosts(
 type CaPair = readonly [client: CertificateAuthority, peer: CertificateAuthority]
 
 async function readCas(adminFolder: AdminFolder): Promise<CaPair> {
-  const [clientCa, peerCa] = [await adminFolder.readCa('ca'), await adminFolder.readCa('peer-ca')]
+  const clientCa = await adminFolder.readCa('ca')
+  const peerCa = await adminFolder.readCa('peer-ca')
   if (clientCa.key === peerCa.key)
     printNotice('ca and peer-ca are the same, so a client with a certificate of that CA can pose as a member')
   return [clientCa, peerCa]

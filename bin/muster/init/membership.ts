@@ -25,6 +25,7 @@ const MEMBERSHIP_RETRY_MS_MAX = 60_000
 export interface InitContext {
   readonly adminFolder: AdminFolder
   readonly client: ClusterClient
+  /** The validity period of new certificates, in days. If undefined, the cluster description sets it. */
   readonly days: number | undefined
 }
 

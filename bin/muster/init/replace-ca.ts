@@ -63,7 +63,8 @@ function casBeingReplaced(adminFolder: AdminFolder): readonly CaName[] {
 
 async function createNextCas(adminFolder: AdminFolder): Promise<void> {
   for (const name of CA_NAMES) {
-    const [{ cert, key }, files] = [await newCa(name), defaultCaFiles(`next-${name}`)]
+    const { cert, key } = await newCa(name)
+    const files = defaultCaFiles(`next-${name}`)
     await replaceFile(adminFolder.filePath(files.key), key)
     await replaceFile(adminFolder.filePath(files.cert), cert, { mode: FileMode.public })
   }

@@ -22,7 +22,8 @@ export async function propagateRootToken(file: string): Promise<void> {
     return
   try {
     const adminFolder = AdminFolder.open(directory)
-    const [changes, token] = [new PendingFiles(), adminFolder.recordRootToken()]
+    const changes = new PendingFiles()
+    const token = adminFolder.recordRootToken()
     for (const folder of adminFolder.record.seats.map((spec) => adminFolder.memberFolder(spec))) {
       const path = join(folder, FOLDER_CONFIG_FILE)
       if (!existsSync(path)) continue

@@ -12,11 +12,15 @@ import { addHealthOptions, type CheckFlags, checkOptionsOf } from '../services/c
 import { collectPaths, parseDurationFlag } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
+  /** The name of the rollout group. */
   readonly group?: string
+  /** The name of this participant in `muster rollout status`. */
   readonly name?: string
+  /** The fraction of participants that is updated at once after the canary, from 0 to 1. */
   readonly share?: number
+  /** Paths below which changes are applied at once, without a rollout. */
   readonly live?: readonly string[]
-  /** Milliseconds. */
+  /** The settle time in milliseconds: how long the program must stay healthy before a change counts as good. */
   readonly settle?: number
   readonly startTimeout?: number
 }

@@ -30,8 +30,11 @@ export function stopSettingsOf({ killSignal, killTimeout }: KillFlags): Partial<
 }
 
 export interface EnvironmentFlags {
+  /** The prefixes that need not exist. */
   readonly allowMissing?: readonly string[]
+  /** Pass only the variables made from keys, and no inherited environment variables. */
   readonly pristine?: boolean
+  /** Convert variable names to upper case. */
   readonly upcase: boolean
   readonly wait: DebounceWait
 }

@@ -27,7 +27,9 @@ export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFla
   readonly config?: readonly string[]
   readonly confdir?: string
   readonly reloadSignal?: NodeJS.Signals
+  /** The delay between removing the instance's address and stopping the command, in milliseconds. */
   readonly linger: number
+  /** The number of instances that must keep serving during a rollout. A value below 1 is a fraction. */
   readonly minHealthy: number
 }
 

@@ -29,7 +29,7 @@ import { createStateCache } from '../cli/cache-flag.ts'
 import { resolveClientOptions } from '../cli/connection.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { groupOfService } from '../config/group-name.ts'
-import { announceSettingsOf } from '../services/agent-flags.ts'
+import { registrationSettingsOf } from '../services/agent-flags.ts'
 import { openStatusInterfaces } from '../services/agent-status-interfaces.ts'
 import { checkOptionsOf } from '../services/check-flags.ts'
 import { serviceOptionsOf } from '../services/instance-flags.ts'
@@ -78,7 +78,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const allowedMissing = allowedMissingPrefixes(flags, prefixes)
   // The default prefix is optional. Many services have no settings, and a prefix that the user did not type cannot be misspelt.
   const optional = flags.config === undefined ? prefixes : allowedMissing
-  const settings = announceSettingsOf(flags)
+  const settings = registrationSettingsOf(flags)
   const livePaths = flags.live ?? []
   const livePath = findLivePath(prefixes, livePaths)
   if (livePath !== undefined)

@@ -26,8 +26,15 @@ const CONFIG_FILE_DEFAULT = '/etc/confd/confd.toml'
 const INTERVAL_S_DEFAULT = 600
 /** Maps confd's log levels, including those of its early versions, to muster's. */
 const LEVELS: Readonly<Record<string, string>> = {
-  ...{ panic: 'fatal', fatal: 'fatal', error: 'error', warn: 'warn', warning: 'warn', notice: 'info', info: 'info' },
-  ...{ debug: 'debug', trace: 'debug' },
+  panic: 'fatal',
+  fatal: 'fatal',
+  error: 'error',
+  warn: 'warn',
+  warning: 'warn',
+  notice: 'info',
+  info: 'info',
+  debug: 'debug',
+  trace: 'debug',
 }
 
 /** confd's flags for its other backends and for PGP. */
@@ -44,6 +51,7 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly interval?: number
   readonly keepStageFile?: boolean
   readonly logLevel?: string
+  /** Server URLs. `--node` is confd's name for `--endpoints`. */
   readonly node?: readonly string[]
   readonly noop?: boolean
   readonly prefix?: string
@@ -55,6 +63,7 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly basicAuth?: boolean
   readonly password?: string
   readonly clientCaKeys?: string
+  /** Another spelling of `clientCaKeys`. Both flags are aliases of `--cacert`. */
   readonly clientCakeys?: string
   readonly clientCert?: string
   readonly clientKey?: string
@@ -72,6 +81,7 @@ export interface RenderCommandSettings {
   readonly connection: ConnectionFlags
   readonly confdir: string
   readonly prefix: string
+  /** `once` renders one time, `every` polls at `intervalMs`, and `follow` watches the keys. */
   readonly mode: 'once' | 'every' | 'follow'
   readonly intervalMs: number
   readonly noop: boolean
@@ -185,7 +195,8 @@ function collectWarnings(flags: RenderFlags, confdSettings: ConfdSettings, path:
     warnings.push(`${path} has settings without effect: ${confdSettings.unknown.join(', ')}`)
   // confd 0.16 prefers the file's value, contrary to its documentation, so users may rely on that.
   for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
-    const [flagValue, setting] = [flags[name], confdSettings[name]]
+    const flagValue = flags[name]
+    const setting = confdSettings[name]
     if (flagValue !== undefined && setting !== undefined && flagValue !== setting)
       warnings.push(`--${name} ${flagValue} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
   }

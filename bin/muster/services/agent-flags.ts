@@ -20,6 +20,7 @@ const DAY_S = 86_400
 export interface AgentFlags extends ConnectionFlags {
   readonly ttl?: number
   readonly ttlRefresh?: number
+  /** The interval at which the registered keys are checked and repaired, in seconds. 0 means never. */
   readonly resync: number
   readonly layout?: string
   readonly prefix?: string
@@ -84,7 +85,7 @@ export function addRegistrationOptions(command: Command, parseSeconds?: (text: s
 }
 
 /** @param layouts Replaces the default layout. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function announceSettingsOf(
+export function registrationSettingsOf(
   flags: AgentFlags,
   {
     layouts,

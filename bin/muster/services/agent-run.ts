@@ -62,7 +62,7 @@ export interface RunAgentOptions {
   readonly createSource: (context: AgentSourceContext) => AgentServiceSource
   readonly program?: RegisteredProgram | undefined
   /** An instance that an earlier agent left healthy stays healthy until a check fails. */
-  readonly keepsHealthyStatus?: boolean
+  readonly restoresHealthAtStart?: boolean
 }
 
 /** Runs until a stop signal arrives or the program exits. Returns the exit status. @throws any error from startup. */
@@ -73,7 +73,7 @@ export async function runAgent({
   connection,
   createSource,
   program,
-  keepsHealthyStatus = false,
+  restoresHealthAtStart = false,
 }: RunAgentOptions): Promise<number> {
   await using client = new MusterClient({
     ...connection,
@@ -94,7 +94,7 @@ export async function runAgent({
     followDirectories: follow,
     shutdownMs: flags.shutdownTimeout,
     waitsForFirstCheck: checksFirst,
-    inheritsHealth: keepsHealthyStatus,
+    inheritsHealth: restoresHealthAtStart,
   })
   const shutdown = new AbortController()
   const source = createSource({ agent, store, log, signal: shutdown.signal })

@@ -15,7 +15,9 @@ export interface CheckFlags {
   /** Milliseconds, like the other durations here. */
   readonly checkInterval?: number
   readonly checkTimeout?: number
+  /** The number of consecutive successes after which the check counts as passing. */
   readonly rise?: number
+  /** The number of consecutive failures after which the check counts as critical. */
   readonly fall?: number
   readonly initialStatus?: string
   readonly deregisterAfter?: number

@@ -7,7 +7,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { resolveClientOptions } from '../cli/connection.ts'
 import { print } from '../cli/output.ts'
-import { type AgentFlags, announceSettingsOf } from './agent-flags.ts'
+import { type AgentFlags, registrationSettingsOf } from './agent-flags.ts'
 import { findInstance, runInstanceCommand } from './named-instance.ts'
 
 const HELP = `
@@ -35,7 +35,7 @@ export function addDeregister(program: Command): void {
 }
 
 async function run(name: string, id: string | undefined, flags: AgentFlags): Promise<void> {
-  const settings = announceSettingsOf(flags)
+  const settings = registrationSettingsOf(flags)
   await using client = new MusterClient(await resolveClientOptions(flags))
   const instance = findInstance(await readAllInstances(client, name, settings), name, id)
   await deregister(client, instance, settings)

@@ -13,6 +13,7 @@ const PODMAN_SOCKET = '/run/podman/podman.sock'
 
 export interface EngineFlags {
   readonly docker?: string
+  /** The Podman socket, or true for the default socket. */
   readonly podman?: string | true
 }
 

@@ -50,7 +50,8 @@ export function serviceOptionsOf(
     throw new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `--proto is "${proto}": expected tcp or udp`)
   }
   return {
-    ...{ name, port },
+    name,
+    port,
     ...(host === undefined ? {} : { host }),
     ...(flags.interface === undefined ? {} : { interface: flags.interface }),
     ...(flags.subnet === undefined ? {} : { subnet: flags.subnet }),

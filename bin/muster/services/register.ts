@@ -19,7 +19,7 @@ import { resolveClientOptions } from '../cli/connection.ts'
 import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { print, printNames } from '../cli/output.ts'
-import { type AgentFlags, addAgentOptions, announceSettingsOf } from './agent-flags.ts'
+import { type AgentFlags, addAgentOptions, registrationSettingsOf } from './agent-flags.ts'
 import { type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOptionsOf } from './check-flags.ts'
 import { FileServices } from './file-services.ts'
@@ -113,7 +113,7 @@ async function run(
   flags: RegisterFlags,
   log: CommandLog,
 ): Promise<number> {
-  const settings = { ...announceSettingsOf(flags), ...(flags.permanent === true && { ttl: 0 }) }
+  const settings = { ...registrationSettingsOf(flags), ...(flags.permanent === true && { ttl: 0 }) }
   const { file } = flags
   const check = checkOptionsOf(flags)
   const command = file === undefined || name === '' ? commandArgs : [name, ...commandArgs]
@@ -143,7 +143,7 @@ async function run(
     createSource: (context) => fileSource(context, services, file === undefined ? undefined : read),
     program,
     // A command is restarted together with its agent, so it must pass its health check again.
-    keepsHealthyStatus: program === undefined,
+    restoresHealthAtStart: program === undefined,
   })
 }
 

@@ -34,7 +34,7 @@ import { resolveClientOptions } from '../cli/connection.ts'
 import { printNotice } from '../cli/exit.ts'
 import { allowTimeUnit, parseGoInteger, parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
-import { type AgentFlags, addAgentOptions, announceSettingsOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
+import { type AgentFlags, addAgentOptions, RESYNC_S_DEFAULT, registrationSettingsOf } from './agent-flags.ts'
 import { type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
 import { createContainerEngine, type EngineFlags } from './engine-flags.ts'
 import { FileServices } from './file-services.ts'
@@ -135,7 +135,7 @@ async function run(registryText: string | undefined, givenFlags: RegistratorFlag
   const { warnings: ttlWarnings, ...ttlSettings } = safeTtls(givenFlags, RESYNC_S_DEFAULT)
   const notes = [...ttlWarnings]
   const flags = { ...givenFlags, ...ttlSettings, deregisterOnExit: givenFlags.deregisterOnExit === true }
-  const settings = announceSettingsOf(flags, locationOf(registry))
+  const settings = registrationSettingsOf(flags, locationOf(registry))
   const engine = createContainerEngine(flags)
   const rules = rulesOf(flags)
   if (rules.ip !== (flags.ip ?? ''))
@@ -153,11 +153,11 @@ async function run(registryText: string | undefined, givenFlags: RegistratorFlag
     settings,
     connection: await connectionTo(registry, flags),
     createSource: (context) => engineSource(context, { engine, rules, flags, settings, services, read, notes }),
-    keepsHealthyStatus: true,
+    restoresHealthAtStart: true,
   })
 }
 
-function locationOf(registry: RegistryUri | undefined): Parameters<typeof announceSettingsOf>[1] {
+function locationOf(registry: RegistryUri | undefined): Parameters<typeof registrationSettingsOf>[1] {
   if (registry === undefined) return {}
   return { layouts: [registry.layout], prefix: registry.prefix, domain: registry.domain }
 }
@@ -226,7 +226,13 @@ function engineSource(
     }
   }
   const containerWatcher = new ContainerWatcher({
-    ...{ engine, agent, rules, ttl, deregister: flags.deregister, relistMs: resyncMs, log },
+    engine,
+    agent,
+    rules,
+    ttl,
+    deregister: flags.deregister,
+    relistMs: resyncMs,
+    log,
     onListed: flags.cleanup ? removeStaleEntries : async () => {},
   })
   /**

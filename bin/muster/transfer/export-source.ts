@@ -9,5 +9,6 @@ export interface ExportSource extends GuestAccess {
   readonly source: ReadableTree
   /** Whether the source lists all hidden keys. */
   readonly hidden: boolean
+  /** The incarnation id of the source: a random id that the cluster got when it was bootstrapped. */
   readonly founding?: string | undefined
 }

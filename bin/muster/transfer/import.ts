@@ -315,8 +315,18 @@ function reportResult(
   if (equal) lines.push('equal')
   display.printResult(
     {
-      ...{ equal, sourceNodes, targetNodes, sourceDigest, targetDigest, extras, settled: verification.settled },
-      ...{ differenceCount, differences, refusedCount, refused, index },
+      equal,
+      sourceNodes,
+      targetNodes,
+      sourceDigest,
+      targetDigest,
+      extras,
+      settled: verification.settled,
+      differenceCount,
+      differences,
+      refusedCount,
+      refused,
+      index,
     },
     lines,
   )

@@ -13,6 +13,7 @@ export interface SavedKeys {
     readonly key: string
     readonly dir: boolean
     readonly value?: string | undefined
+    /** The expiry time on the store's clock, or 0 if the key has no TTL. */
     readonly deadlineMs: number
   }>
 }

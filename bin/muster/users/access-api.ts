@@ -10,6 +10,7 @@ export interface AccessResponse {
 }
 
 export interface AccessRequest extends AccessJson {
+  /** Also remove the users and roles that the request does not list, except root. */
   readonly prune?: boolean
   readonly dryRun?: boolean
   readonly prevIndex?: number

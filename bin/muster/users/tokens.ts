@@ -27,6 +27,7 @@ import { postAccess, requestJson } from './access-api.ts'
 export interface TokenFlags {
   readonly ttl?: number
   readonly note?: string
+  /** The path of a connection file to write the token to, instead of printing it. */
   readonly out?: string
   readonly role?: readonly string[]
 }

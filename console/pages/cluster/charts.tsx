@@ -169,7 +169,12 @@ function optionsOf(
         values: (_, ticks) => ticks.map(hourAndMinute),
       },
       {
-        ...{ stroke: textColour, font: AXIS_FONT, grid, ticks: { show: false }, size: 58, space: 32 },
+        stroke: textColour,
+        font: AXIS_FONT,
+        grid,
+        ticks: { show: false },
+        size: 58,
+        space: 32,
         // Counts get integer ticks only.
         ...(chart.format === formatInteger ? { incrs: INTEGER_TICK_STEPS } : {}),
         values: (_, ticks) => ticks.map(chart.format),

@@ -9,6 +9,7 @@ import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatList } from '../../format.ts'
 
 export interface HealthFinding {
+  /** The severity: `bad` is critical, and `look` is a warning. */
   readonly kind: 'bad' | 'look'
   readonly text: string
 }

@@ -198,7 +198,8 @@ export class RegistrySync {
 
   #watchFocusedService(): void {
     this.#focusWatch?.abort()
-    const [name, runSignal] = [this.#focusedName, this.#runSignal]
+    const name = this.#focusedName
+    const runSignal = this.#runSignal
     if (name === undefined || runSignal === undefined || runSignal.aborted) return
     this.#focusWatch = new AbortController()
     const directory = this.#recordsPathOf(name)

@@ -112,7 +112,7 @@ export class BackendPool {
 
   /** Records that a connection to the backend has ended. */
   release(backend: Backend): void {
-    assert(backend.activeConnections > 0, 'a connection ended twice')
+    assert(backend.activeConnections > 0, 'a backend must have an active connection when one of its connections ends')
     backend.activeConnections -= 1
     this.#removeIfUnused(backend)
   }

@@ -27,6 +27,7 @@ type ApplyClient = Pick<Keys, 'get' | 'txn' | 'history'>
 export interface Comparison {
   readonly desired: DesiredKeys
   readonly stored: StoredDocument
+  /** Whether keys that only the store has are removed. */
   readonly prune: boolean
   readonly plan: ApplyPlan
   /** Additional conditions. If one fails, `apply` throws `GuardFailedError`. */

@@ -119,7 +119,8 @@ function parseLenientValue(
   if (quote === undefined || !(dialect === 'shell' ? `"'` : '"\'`').includes(quote))
     return { raw: given, shellValue: given.replace(/\s#.*/s, '').trim() }
   const parts: string[] = []
-  let [at, part] = [first, given.trimStart().slice(1)]
+  let at = first
+  let part = given.trimStart().slice(1)
   for (; indexOfClosingQuote(part, quote) === -1; part = lines[at] as string) {
     parts.push(part)
     at += 1

@@ -36,7 +36,8 @@ export function parseJson(text: string): unknown {
  */
 function findErrorLine(text: string): number {
   const lines = text.split('\n')
-  let [low, high] = [1, lines.length]
+  let low = 1
+  let high = lines.length
   while (low < high) {
     const middle = (low + high) >>> 1
     try {

@@ -25,7 +25,7 @@ export type NodesByPath = ReadonlyMap<string, DocumentNode>
 
 export interface ShapePlan {
   readonly changes: readonly TxnChange[]
-  /** Describes, by path, the changes that no value shows. */
+  /** Describes, by path, the changes that are not visible in any value. */
   readonly remarks: ReadonlyMap<string, string>
 }
 
@@ -51,7 +51,9 @@ export function keepSpellings(desired: DesiredKeys, storedNodes: NodesByPath): D
 export interface KeyPlan {
   /** The prefix and its keys without a TTL, after the file is applied. */
   readonly keys: KeyValues
+  /** Whether applying the file adds, changes or removes any key. */
   readonly changesKeys: boolean
+  /** Whether keys that only the store has are removed. */
   readonly prune: boolean
 }
 
@@ -126,7 +128,8 @@ function mergeShapes(old: DocumentNode, given: DocumentNode, directory: string, 
  */
 function mergeOrder(old: DocumentNode | undefined, given: DocumentNode): DocumentNode {
   if (old?.type !== 'map' || given.type !== 'map') return given
-  const [before, now] = [childrenByName(old), childrenByName(given)]
+  const before = childrenByName(old)
+  const now = childrenByName(given)
   const fileChildren = given.children.map((child) => mergeOrder(before.get(child.name), child)).values()
   const children = old.children.map((child) =>
     now.has(child.name) ? (fileChildren.next().value as DocumentNode) : child,
@@ -138,7 +141,8 @@ function mergeOrder(old: DocumentNode | undefined, given: DocumentNode): Documen
 function describeShapeChanges(prefix: string, keys: KeyValues, before: Shapes, after: Shapes): Map<string, string> {
   const remarks = new Map<string, string>()
   const nodesWith = (shapes: Shapes): NodesByPath => new Map(walk(assembleDocument(prefix, keys, shapes), prefix))
-  const [old, now] = [nodesWith(before), nodesWith(after)]
+  const old = nodesWith(before)
+  const now = nodesWith(after)
   const names = ({ children }: DocumentNode): string =>
     JSON.stringify(children.map((one) => [one.name, one.isNameBare]))
   for (const [path, node] of now) {

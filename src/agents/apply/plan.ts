@@ -28,6 +28,7 @@ export interface ApplyPlan {
   /** Sorted by key. */
   readonly differences: readonly KeyDifference[]
   readonly changes: readonly TxnChange[]
+  /** The changes to shapes: the hidden keys that record the lists, order and types of a document. */
   readonly shapeChanges: readonly TxnChange[]
   /** All keys match the file, but the store has no shape for them yet. */
   readonly lacksOnlyShape: boolean

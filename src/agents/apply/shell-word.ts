@@ -22,7 +22,9 @@ const REST_OF_LINE = /[ \t]*(?:;[ \t]*)?(?:#[^\n]*)?(?=\n|$)/y
 /** @param start The position just after the equals sign. */
 export function parseShellWord(text: string, start = 0): ShellWord {
   const value = new StringBuilder()
-  let [quote, last, at] = ['', '', start]
+  let quote = ''
+  let last = ''
+  let at = start
   const append = (piece: string, rawChars: number): void => {
     value.add(piece)
     last = piece || last

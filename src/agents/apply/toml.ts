@@ -85,7 +85,11 @@ function parse(text: string): AST.TOMLProgram {
 function extractLongStrings(raw: string): { text: string; strings: ReadonlyMap<number, string> } {
   const strings = new Map<number, string>()
   const tokenPattern = /#[^\n]*|"""|'''|["'=,.[{]|[\w+:-]+/g
-  let [text, from, count, pairs, escapes] = ['', 0, 0, 0, 0]
+  let text = ''
+  let from = 0
+  let count = 0
+  let pairs = 0
+  let escapes = 0
   for (let token = tokenPattern.exec(raw); token !== null; token = tokenPattern.exec(raw)) {
     if (/^[\w+:-]/.test(token[0])) {
       if (token[0].length <= NAME_CHARS_MAX) continue

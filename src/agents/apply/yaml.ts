@@ -42,7 +42,11 @@ export function readYamlDocuments(text: string): readonly DocumentNode[] {
 }
 
 function checkLimits(text: string): void {
-  let [tokens, keys, depth, documents, quoted] = [0, 0, 0, 0, 0]
+  let tokens = 0
+  let keys = 0
+  let depth = 0
+  let documents = 0
+  let quoted = 0
   for (const { type, source, line } of yamlTokens(text)) {
     if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeepError(line)
     if (/^flow-.*-end/.test(type)) depth -= 1

@@ -23,6 +23,7 @@ export interface ResponderOptions {
   readonly forwarder: Forwarder
   readonly settings: Pick<DnsSettings, 'forwardFor' | 'unforwardedSubstrings'>
   readonly log: AgentLog
+  /** Returns whether the data is out of date. While it is, queries for our domains get SERVFAIL. */
   readonly isStale?: (() => boolean) | undefined
 }
 

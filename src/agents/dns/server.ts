@@ -67,7 +67,8 @@ export class DnsServer {
       hiddenSkydns: new HiddenSkydns(skydns, ttl),
       scheduler: store.scheduler,
       index: () => {
-        const [one, other] = [sources?.services.index, sources?.skydns.index]
+        const one = sources?.services.index
+        const other = sources?.skydns.index
         return one === undefined || other === undefined ? undefined : Math.max(one, other)
       },
       lookUp: (host, family) => hosts.lookUp(host, family),

@@ -120,7 +120,8 @@ export class ServiceNames {
   readonly #endpointOf = ({ id, host, port, priority, weight, tags, text }: ServiceInstance): DnsEndpoint => {
     // Attributes are omitted: those of containers come from their environment, and DNS clients are not authenticated.
     const texts = [text, `id=${id}`, tags.length === 0 ? '' : `tags=${tags.join(',')}`].filter((each) => each !== '')
-    const [srvPriority, srvWeight] = [Math.min(priority, U16_MAX), Math.min(weight, U16_MAX)]
+    const srvPriority = Math.min(priority, U16_MAX)
+    const srvWeight = Math.min(weight, U16_MAX)
     return { host, port, priority: srvPriority, weight: srvWeight, ttl: this.#ttl, texts, target: '' }
   }
 

@@ -24,6 +24,7 @@ export interface EnvFollowerOptions {
    * cannot be distinguished from a missing one.
    */
   readonly isInGroup: boolean
+  /** Convert variable names to upper case. */
   readonly upcase: boolean
   readonly wait: DebounceWait
   /**

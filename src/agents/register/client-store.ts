@@ -78,7 +78,8 @@ export function createKeyStore(client: KeyStoreClient, timeoutMs: number | (() =
     async refresh(path, ttl, signal) {
       try {
         const { node, prevNode } = await client.refresh(path, { ...callOptions(signal), ttl })
-        const [value, directory] = [node.value ?? '', node.dir === true]
+        const value = node.value ?? ''
+        const directory = node.dir === true
         const permanent = prevNode !== undefined && prevNode.ttl === undefined
         return {
           value,

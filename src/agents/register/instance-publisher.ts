@@ -31,6 +31,7 @@ export interface LocalInstanceStatus {
   readonly tags: readonly string[]
   /** The reason from the last check, or the reason of a drain in the store. Empty if there is none yet. */
   readonly reason: string
+  /** The state of the instance's registration in the store. */
   readonly store: RegistrationState
   /** Seconds since the store was last known to match the registration. Null if it never was. */
   readonly agreedSecondsAgo: number | null
@@ -126,7 +127,15 @@ export class InstancePublisher {
     const store = state === 'pending' && error !== undefined ? 'away' : state
     const reason = this.#storedDrain.reason ?? this.#override?.reason ?? this.#diagnosis?.reason ?? ''
     return {
-      ...{ name, id, host, port, status: this.#status, since: this.#since, tags, reason, store },
+      name,
+      id,
+      host,
+      port,
+      status: this.#status,
+      since: this.#since,
+      tags,
+      reason,
+      store,
       agreedSecondsAgo: msSinceInSync === undefined ? null : Math.floor(msSinceInSync / 1000),
       error: error?.message ?? '',
     }

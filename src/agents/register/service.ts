@@ -89,7 +89,15 @@ export function resolveService(options: ServiceOptions, ttl: number, hostName = 
   const defaultId = `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (hostAndPort?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
   const id = instanceId(options.id ?? defaultId, options)
   const instance = makeInstance({
-    ...{ name, id, host, port: hostAndPort?.port ?? port, proto, tags, attrs, ttl, agent },
+    name,
+    id,
+    host,
+    port: hostAndPort?.port ?? port,
+    proto,
+    tags,
+    attrs,
+    ttl,
+    agent,
     ...(weight === undefined ? {} : { weight }),
     ...(priority === undefined ? {} : { priority }),
     ...(text === undefined ? {} : { text }),

@@ -7,6 +7,7 @@ import type { Container, PortBinding } from './container.ts'
 export interface AddressRules {
   /** The address to register for all published ports. If empty, the bound address is used, or this machine's for a wildcard binding. */
   readonly ip: string
+  /** This machine's address. */
   readonly ownAddress: string
   /** This machine's IPv6 address, for ports bound to `::`. Empty if it has none. */
   readonly ownIpv6Address?: string
@@ -17,6 +18,7 @@ export interface AddressRules {
 }
 
 export interface ContainerPort {
+  /** The port number inside the container. */
   readonly exposed: number
   readonly proto: 'tcp' | 'udp'
   readonly hostIp: string
@@ -48,8 +50,11 @@ export function portsOf({ Config, HostConfig, NetworkSettings }: Container): rea
       const [exposed, proto] = port.split('/')
       const { HostIp: hostIp = '', HostPort: hostPort = '' } = binding ?? {}
       return {
-        ...{ exposed: Number(exposed), proto: proto === 'udp' ? 'udp' : 'tcp' },
-        ...{ hostIp, hostPort: Number(hostPort), isDirect },
+        exposed: Number(exposed),
+        proto: proto === 'udp' ? 'udp' : 'tcp',
+        hostIp,
+        hostPort: Number(hostPort),
+        isDirect,
       }
     })
     .sort((a, b) => a.exposed - b.exposed || (a.proto < b.proto ? -1 : 1))

@@ -12,7 +12,7 @@ export interface IndexedContainer {
   readonly services: readonly Service[]
   /** The health that the engine reports, for services with `checkedElsewhere`. Undefined if it reports none. */
   readonly health: CheckResult | undefined
-  /** The HEALTHCHECK has no result yet. The container loses to a healthy one, and its services have their initial status. */
+  /** The HEALTHCHECK has no result yet. A healthy container takes precedence over this one, whose services have their initial status. */
   readonly isStarting: boolean
   /** Unix time in milliseconds. NaN if unknown. */
   readonly startedAtMs: number

@@ -16,7 +16,7 @@ import {
 
 /** The engine, or a proxy in front of it, sent an invalid response. */
 export class InvalidResponseError extends Error {
-  override readonly name = 'Nonsense'
+  override readonly name = 'InvalidResponseError'
 }
 
 /** The result of listing the containers. */

@@ -100,7 +100,11 @@ function serviceAt(
   return {
     name: `${givenName || imageName(image)}${suffix}`,
     id: id === '' ? `${rules.hostName}:${containerName}:${exposed}${proto === 'udp' ? ':udp' : ''}` : id,
-    ...{ ...address, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
+    ...address,
+    proto,
+    exposedPort: exposed,
+    agent: rules.hostName,
+    attrs: Object.fromEntries(attrs),
     tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],
     ...(check === undefined ? {} : { check }),
     ...(checkedElsewhere

@@ -40,7 +40,8 @@ export async function removeStale(options: StaleCleanupOptions, signal: AbortSig
   // without it.
   for (const [path, value] of await store.list(prefix, ENTRIES_MAX, signal)) {
     const at = path.lastIndexOf('/')
-    const [directory, id] = [path.slice(0, at), path.slice(at + 1)]
+    const directory = path.slice(0, at)
+    const id = path.slice(at + 1)
     if (value === undefined || directory.length <= root.length || !id.startsWith(`${hostName}:`)) continue
     services.set(directory, (services.get(directory) ?? new Map()).set(id, { value, meta: undefined }))
   }

@@ -16,6 +16,7 @@ const SHELL_METACHARS = /[$`'"\\;&|<>()\n]/
 const TOKEN = /muster_check_(?:src|dest)|\$\(|[\s\S]/g
 
 export interface CheckCommand {
+  /** The shell command line. */
   readonly line: string
   /** The environment variables that the line needs. */
   readonly variables: Readonly<Record<string, string>>

@@ -26,6 +26,7 @@ export type FeedView = View & DocumentPart
 
 /** The part of the client that a feed needs. */
 export interface FeedSource {
+  /** Whether the last watch got an event stream, as it does on muster. Views then never show a partial transaction. */
   readonly hasStreams: boolean
   followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncIterable<ReadonlyMap<string, FeedView>>
   get(

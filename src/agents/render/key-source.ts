@@ -35,6 +35,7 @@ export interface KeyConsumer {
   readonly problem: string | undefined
   /** The template resource that has the problem, with the code of its error. */
   readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
+  /** Records the last keys that worked. `setTrusted` sets whether the keys in use may be recorded. */
   readonly lastGood: { setTrusted(isTrusted: boolean): void }
 }
 

@@ -30,6 +30,7 @@ const PURE_FUNCTIONS = new Map([...BUILTINS, ...TEXT_FUNCTIONS, ...LIST_FUNCTION
 export interface RenderTextOptions extends HostEnvironment {
   /** A missing key has an empty value, instead of being an error. */
   readonly missingIsEmpty: boolean
+  /** The keys that the template function `document` may use. */
   readonly scope?: DocumentScope
 }
 

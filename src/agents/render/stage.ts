@@ -32,6 +32,7 @@ export interface FileRule {
   readonly mode: number | undefined
   readonly uid: number | undefined
   readonly gid: number | undefined
+  /** Keep the previous file as `dest.bak`. */
   readonly backup: boolean
   /** Create missing parent folders. */
   readonly createsDestDirs?: boolean

@@ -30,7 +30,9 @@ export interface JobSettings {
   readonly hasLogin: boolean
   readonly host: Omit<RenderTextOptions, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
+  /** With `--restart`, keeps the last files that the program ran with successfully. */
   readonly goodFiles?: GoodFiles | undefined
+  /** Whether the agent takes part in a rollout group (`--group`). */
   readonly isInGroup?: boolean
   readonly log: Log
 }
@@ -43,8 +45,11 @@ export interface JobState {
   lastErrorMs: number | undefined
   /** Undefined if the last attempt succeeded. */
   error: { readonly code: string; readonly message: string } | undefined
+  /** The number of times that the template was evaluated. */
   renders: number
+  /** The number of times that the file was replaced. */
   replaced: number
+  /** The number of successful reloads. */
   reloads: number
   failures: number
   /** The file was replaced, and its reload is still pending. */

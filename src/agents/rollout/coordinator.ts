@@ -31,7 +31,7 @@ import {
   isNewerThanTarget,
   nextRound,
   type RolloutTxn,
-  refusalIn,
+  rejectedVersionOf,
   versionsOf,
   writeState,
 } from '../../rollout/decide.ts'
@@ -126,7 +126,9 @@ export class Coordinator {
   /** @returns whether there was anything to do. */
   async #advance(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): Promise<boolean> {
     const { client, batchFraction } = this.#options
-    const target = others.some(refusalIn) ? await this.#versions.readSettings(cohort, state.target.id) : undefined
+    const target = others.some(rejectedVersionOf)
+      ? await this.#versions.readSettings(cohort, state.target.id)
+      : undefined
     const refusals = target && refusalsOf(target, this.#scope, await this.#versions.readResults([cohort, ...others]))
     const inherited = refusals?.find((refusal) => refusal.lane !== undefined)
     const txn = coordinatorStep(cohort, batchFraction, {
@@ -157,7 +159,7 @@ export class Coordinator {
       if (!isNewerThanTarget(cohort, { id: settings.id, index })) return false
       if (state.failure === undefined) return !(await this.#shouldDeferChange(cohort, state, others, settings))
       // Just after a restore, this participant may still see a fix that the backup lacks. A round for that fix would clear the refusal.
-      const refused = await this.#versions.readChanges(cohort, refusalIn(cohort)?.version ?? state.target)
+      const refused = await this.#versions.readChanges(cohort, rejectedVersionOf(cohort)?.version ?? state.target)
       if (containsChanges(settings, this.#scope, refused)) return true
       return !(await isChangeStored(this.#options.client, this.#scope, refused, this.#shutdown.signal))
     }
@@ -191,7 +193,7 @@ export class Coordinator {
   async #unconfirmedSince(newChanges: KeyChanges, cohorts: readonly Cohort[]): Promise<number | undefined> {
     const indexes: number[] = []
     for (const one of cohorts) {
-      for (const version of [refusalIn(one)?.version ?? [], one.state?.target ?? []].flat())
+      for (const version of [rejectedVersionOf(one)?.version ?? [], one.state?.target ?? []].flat())
         if (changesOverlap(newChanges, await this.#versions.readChanges(one, version)))
           indexes.push(version.since ?? version.index)
     }

@@ -13,6 +13,7 @@ import type { ParticipantOptions } from './ports.ts'
 import { readCohorts, VersionReader } from './version-reader.ts'
 
 export interface InitialVersion {
+  /** The last version that is known to work. */
   readonly good: VersionSettings
   /** A newer version to try first, with `good` as the fallback. */
   readonly trial?: VersionSettings

@@ -47,6 +47,7 @@ export interface ParticipantOptions {
   /** `paths` are the followed paths, and `live` lists the parts of them that bypass rollouts. Both are sorted. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
+  /** The settle time: how long the program must stay healthy before a change counts as good. */
   readonly settleMs: number
   /** The fraction of participants that is updated at once (`--share`), from 0 to 1. */
   readonly batchFraction: number

@@ -5,7 +5,7 @@
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { type CohortResult, changesBetween, type KeyChanges } from '../../rollout/confirmed-values.ts'
-import { refusalIn, versionsOf } from '../../rollout/decide.ts'
+import { rejectedVersionOf, versionsOf } from '../../rollout/decide.ts'
 import { type Cohort, cohortKeysOf, cohortsInListing, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
 import { loadSettings, type VersionSettings } from '../../rollout/settings.ts'
 
@@ -37,7 +37,8 @@ export class VersionReader {
   /** The changes of a version relative to the last good version. */
   async readChanges(cohort: Cohort, { id }: Version): Promise<KeyChanges> {
     if (cohort.state === undefined || cohort.state.good.id === id) return []
-    const [before, after] = [await this.readSettings(cohort, cohort.state.good.id), await this.readSettings(cohort, id)]
+    const before = await this.readSettings(cohort, cohort.state.good.id)
+    const after = await this.readSettings(cohort, id)
     return before && after ? changesBetween(before, after) : []
   }
 
@@ -49,7 +50,7 @@ export class VersionReader {
       const { directory, state, stateIndex } = cohort
       const good = state && (await this.readSettings(cohort, state.good.id))
       if (state === undefined || good === undefined) continue
-      const refusal = refusalIn(cohort)
+      const refusal = rejectedVersionOf(cohort)
       const settings = refusal && (await this.readSettings(cohort, refusal.version.id))
       // An index above the state's own index comes from another cluster.
       const index = state.good.index > stateIndex ? 0 : state.good.index

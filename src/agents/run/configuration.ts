@@ -23,12 +23,14 @@ export interface ConfigurationOptions {
   readonly prefixes: readonly string[]
   /** The prefixes that need not exist. */
   readonly optionalPrefixes: readonly string[]
+  /** Convert variable names to upper case. */
   readonly upcase: boolean
   readonly wait: DebounceWait
   /** The program's other environment variables. Variables from keys override them. */
   readonly baseEnv: () => NodeJS.ProcessEnv
   /** Sent when a file has changed. Undefined: the program is restarted. */
   readonly reloadSignal: NodeJS.Signals | undefined
+  /** The keys are read with a login, so other users of this machine may not be allowed to see them. */
   readonly hasLogin: boolean
   readonly cache: StateCache | undefined
   readonly log: Log

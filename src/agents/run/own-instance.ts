@@ -17,6 +17,7 @@ export interface OwnInstanceOptions {
   /** Undefined for a program without a port (a worker), which registers no service. */
   readonly service: Service | undefined
   readonly settings: RegistrationSettingsWithTtl
+  /** The timeout for deregistering the instance. */
   readonly shutdownMs: number
   readonly log: AgentLog
 }

@@ -46,6 +46,7 @@ export interface SupervisorOptions {
   readonly check?: HealthCheck | undefined
   /** Receives the output of a failed check. */
   readonly log?: AgentLog
+  /** Publishes the program's state in service discovery. */
   readonly listing?: ServiceListing | undefined
   /** The message to print if we lack permission to stop the program. Scripts may rely on a command's own wording. */
   readonly signalErrorMessage?: (error: Error) => string

@@ -24,6 +24,7 @@ export interface ExportOptions {
   /** Whether the cluster has authentication enabled. The file records that, but contains no users. */
   readonly auth?: boolean
   readonly guestRead?: GuestReadPatterns
+  /** The incarnation id of the source: a random id that the cluster got when it was bootstrapped. */
   readonly founding?: string | undefined
   readonly out: Writable
   readonly report: ProgressReporter
@@ -32,6 +33,7 @@ export interface ExportOptions {
 }
 
 export interface ExportResult {
+  /** The number of nodes exported. */
   readonly nodes: number
   readonly digest: string
   readonly header: ExportHeader

@@ -41,6 +41,7 @@ export interface ExportHeader extends StateOrigin {
 }
 
 export interface ExportFooter {
+  /** The number of nodes in the file. */
   readonly nodes: number
   readonly digest: string
 }

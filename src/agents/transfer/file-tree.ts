@@ -22,6 +22,7 @@ const BATCH_NODES = 500
 /** The result of `checkExport`. */
 export interface CheckedFile {
   readonly header: ExportHeader
+  /** The number of nodes in the file. */
   readonly nodes: number
 }
 

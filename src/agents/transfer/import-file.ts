@@ -21,11 +21,13 @@ import { verifyTrees } from './verify.ts'
 export interface FileImportOptions {
   readonly file: string
   readonly target: MusterClient
+  /** Whether a single listing of the target includes hidden keys. */
   readonly targetListsHidden: boolean
   /** The subtree of the file to import. Undefined imports all of it. */
   readonly prefix: string | undefined
   /** The destination path. Undefined keeps the original path. */
   readonly toPrefix: string | undefined
+  /** If true, remove every key that only the target has. */
   readonly mirror: boolean
   readonly concurrency: number
   readonly retryTimeoutMs: number

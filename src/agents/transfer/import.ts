@@ -45,6 +45,7 @@ export interface ImportOptions {
   readonly targetListsHidden: boolean
   /** Hidden paths that the user has named, as paths of the source. */
   readonly hiddenPaths: readonly string[]
+  /** If true, remove every key that only the target has. */
   readonly mirror: boolean
   readonly concurrency: number
   /** How long to keep retrying a server that does not respond. */
@@ -61,6 +62,7 @@ export interface ImportOptions {
 export interface ClusterImportResult {
   readonly verification: TreeVerification
   readonly index: RaisedIndex
+  /** The writes that the target refused. The list is capped, and `refusedCount` is the total. */
   readonly refused: readonly RefusedWrite[]
   readonly refusedCount: number
 }
@@ -209,7 +211,8 @@ export class LiveImport {
 
   #searchHidden(): Promise<number> {
     const { source, paths, report, signal } = this.#options
-    const [retry, hidden] = [this.#sourceRetry, this.#hidden]
+    const retry = this.#sourceRetry
+    const hidden = this.#hidden
     return searchHidden({ source, path: paths.from, retry, hidden, report, signal })
   }
 

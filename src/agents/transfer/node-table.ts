@@ -120,7 +120,7 @@ export class NodeTable {
   #grow(): void {
     const before = { words: this.#words, expiry: this.#expiry, flags: this.#flags, slots: this.#slots }
     this.#slots *= 2
-    assert(this.#slots <= SLOTS_MAX, 'a tree of more than 100 million nodes')
+    assert(this.#slots <= SLOTS_MAX, 'trees of more than 100 million nodes are not supported')
     this.#words = new Int32Array(this.#slots * 4)
     this.#expiry = new Int32Array(this.#slots)
     this.#flags = new Uint8Array(this.#slots)

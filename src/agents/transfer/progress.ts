@@ -28,8 +28,16 @@ export interface TransferCounts {
 
 export function newCounts(): TransferCounts {
   return {
-    ...{ read: 0, equal: 0, written: 0, removed: 0, advanced: 0 },
-    ...{ expired: 0, events: 0, behind: 0, compared: 0, left: 0 },
+    read: 0,
+    equal: 0,
+    written: 0,
+    removed: 0,
+    advanced: 0,
+    expired: 0,
+    events: 0,
+    behind: 0,
+    compared: 0,
+    left: 0,
   }
 }
 

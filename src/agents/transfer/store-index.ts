@@ -39,6 +39,7 @@ export interface RaisedIndex {
   readonly isBegunAnew: boolean
 }
 
+/** `inOrder` is the largest index in the name of a copied in-order key, or 0 if there was none. `source` is the source's store index. */
 export interface RaiseIndexOptions {
   readonly target: TargetCluster
   readonly inOrder: number

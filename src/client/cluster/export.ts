@@ -16,6 +16,7 @@ export interface ExportSummary {
   readonly clusterId: string
   /** Whether hidden keys are included. */
   readonly hidden: boolean
+  /** The size of the export. */
   readonly bytes: number
 }
 

@@ -43,6 +43,7 @@ export type Standing = { readonly state: 'follower' } | ({ readonly state: 'lead
 export interface Leader {
   /** The value that the leader passed to `campaign`. */
   readonly value: string
+  /** The leader's fencing token. See `Term.fence`. */
   readonly fence: number
   /** The leader's hidden key in the store. */
   readonly key: string

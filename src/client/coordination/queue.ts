@@ -137,7 +137,8 @@ export class QueueTicket {
           if (this.remainingMs > 0) return
           throw this.#pausedError()
         }
-        const [first, predecessor] = [entries[0] as QueueEntry, entries[at - 1] as QueueEntry]
+        const first = entries[0] as QueueEntry
+        const predecessor = entries[at - 1] as QueueEntry
         if (!hasNotified && first.id !== this.#id) {
           onWait?.(first.value)
           hasNotified = true

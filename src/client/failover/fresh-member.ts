@@ -15,6 +15,7 @@ export interface FreshMemberSearchClient {
   readonly clusterGuard: ClusterGuard
   /** Resolves to undefined unless the status is 200. */
   probe(url: string, target: string, isAnonymous: boolean): Promise<{ readonly identity: ClusterIdentity } | undefined>
+  /** Fetches the member list, to find further endpoints. */
   learnMembers(): Promise<void>
 }
 

@@ -72,6 +72,7 @@ export interface HistoryQuery {
 }
 
 export interface HistoryPage {
+  /** The store index of the response. */
   readonly index: number
   /** Newest first. */
   readonly events: readonly ChangeJson[]

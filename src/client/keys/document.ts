@@ -24,6 +24,7 @@ export interface FoundDocument<T = DocumentValue> {
   readonly value: T
   /** The value as JSON text. It also preserves the digits of each number, and the order of numeric field names. */
   readonly json: string
+  /** The store index at which the document was read. */
   readonly index: number
 }
 

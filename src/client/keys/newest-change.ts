@@ -14,6 +14,7 @@ import type { ChangeJson } from './node.ts'
 const PAGE_EVENTS_MAX = 1000
 
 export interface ChangeSearch {
+  /** Only changes with a lower store index are searched. */
   readonly before?: number | undefined
   /** Paths whose changes are ignored. */
   readonly except?: readonly string[]

@@ -11,6 +11,7 @@ import { badResponseError } from './node.ts'
 import type { Prefix } from './prefix.ts'
 
 export interface Renewed {
+  /** The store index of the response. */
   readonly index: number
   /** For each key, in order: the CRC-32 of its value, -1 for a directory, or null if it was not renewed. */
   readonly checksums: readonly (number | null)[]

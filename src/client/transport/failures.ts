@@ -17,8 +17,11 @@ export interface ErrorResponse {
   readonly isRead: boolean
   /** The error of an earlier attempt of this call that may have been applied. */
   readonly earlierError: ClientError | undefined
+  /** With status 401: whether the server accepted the credentials. */
   readonly login?: LoginVerdict
+  /** With status 401: the reason for the denial, if the server gave one. */
   readonly denial?: string | undefined
+  /** The server marked its data as possibly stale. */
   readonly isStale?: boolean
 }
 

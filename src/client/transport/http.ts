@@ -190,8 +190,13 @@ export class Http {
   /** See `LeaderCheckClient`. etcd before 2.0 lacks this endpoint, and counts as having a leader. */
   async hasLeader(endpoint: string): Promise<boolean> {
     const { status } = await this.request({
-      ...{ method: 'GET', target: '/v2/members/leader', endpoint },
-      ...{ anyStatus: true, attemptsMax: 1, signal: this.closed, isUrgent: true },
+      method: 'GET',
+      target: '/v2/members/leader',
+      endpoint,
+      anyStatus: true,
+      attemptsMax: 1,
+      signal: this.closed,
+      isUrgent: true,
       timeoutMs: this.streamSupport.isAvailable
         ? undefined
         : Math.min(LEADER_CHECK_TIMEOUT_MS, this.settings.timeoutMs),

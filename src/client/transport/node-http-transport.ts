@@ -70,7 +70,10 @@ export class NodeHttpTransport implements Transport {
     return new Promise((done, failed) => {
       const clientRequest = request({
         // Remove the brackets that an IPv6 address has in a URL.
-        ...{ host: hostname.replace(/^\[|\]$/g, ''), port: port || (isSecure ? 443 : 80), path, method },
+        host: hostname.replace(/^\[|\]$/g, ''),
+        port: port || (isSecure ? 443 : 80),
+        path,
+        method,
         agent,
         lookup: dnsCache.lookup,
         headers: {

@@ -78,6 +78,7 @@ export interface StreamingResponse {
   readonly raftTerm: number
   /** `X-Etcd-Cluster-Id`; empty when the server sent none, like etcd 0.4. */
   readonly clusterId: string
+  /** Identifies the server's cluster. Parsed from the response headers. */
   readonly identity: ClusterIdentity
   /** The server that responded. */
   readonly endpoint: string
@@ -86,6 +87,7 @@ export interface StreamingResponse {
   readonly bytes: number
   /** The server marked its data as possibly stale. */
   readonly isStale: boolean
+  /** With status 401: whether the server accepted the credentials. */
   readonly login: LoginVerdict
   /** With status 401: the reason for the denial, if the server gave one. */
   readonly denial?: string | undefined

@@ -49,6 +49,7 @@ export class NoStreams extends Error {
 
 export type StreamOptions = PollOptions & {
   readonly pollMs: number
+  /** Called when the server marks its data as possibly stale, but the stream stays with that server. */
   readonly onStale?: ((error: ClientError) => void) | undefined
 }
 

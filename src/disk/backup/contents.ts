@@ -133,7 +133,12 @@ export function summarize({ tree, auth }: StateMachine): SnapshotSummary {
   }
   for (const node of nodesOf(tree.find(`${RESERVED_ROOT}/auth`))) hash.update(digestInputOf(node))
   return {
-    ...{ keys, directories, withTtl, users: auth.count('users'), roles: auth.count('roles'), auth: auth.enabled },
+    keys,
+    directories,
+    withTtl,
+    users: auth.count('users'),
+    roles: auth.count('roles'),
+    auth: auth.enabled,
     digest: hash.digest('hex'),
   }
 }

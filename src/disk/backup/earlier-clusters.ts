@@ -4,12 +4,14 @@
 import { describeDiscontinuity, type StateOrigin } from '../../platform/lineage.ts'
 
 export interface NamedHeader {
+  /** The snapshot's file name. */
   readonly name: string
   readonly header: StateOrigin
 }
 
 /** The last snapshot of a cluster that later snapshots do not continue. */
 export interface EarlierCluster {
+  /** The snapshot's file name. */
   readonly name: string
   /** The evidence, in words for the operator. */
   readonly why: string

@@ -47,6 +47,7 @@ export interface RestoreOptions {
   readonly members: readonly InitialMember[]
   /** The name of the member that this data directory is for. */
   readonly name: string
+  /** The cluster token, from which the ids of the new cluster and its members are derived. */
   readonly token: string
   /** How far the store index is advanced. With 0 it is unchanged, and the event history is kept. */
   readonly indexAhead: number

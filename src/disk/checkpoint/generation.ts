@@ -181,7 +181,10 @@ export class Generation {
   }
 
   async #open(): Promise<CheckpointDb> {
-    assert(this.#db !== undefined || this.#savedBlocks === undefined, 'a saved state is reopened before it is written')
+    assert(
+      this.#db !== undefined || this.#savedBlocks === undefined,
+      'a saved generation must be reopened before a write',
+    )
     this.#db ??= await this.#parts.files.openDb(generationFolder(this.#number))
     return this.#db
   }

@@ -12,6 +12,7 @@ import { firstIndexOf, lastIndexOf, type StoredBlock } from '../history/block.ts
 import type { DeadlineCounts } from './deadlines.ts'
 
 export interface CheckpointHeader {
+  /** The indexes, clock and counters of the state. */
   readonly marks: StateMetadata
   /** As of the applied index. */
   readonly membership: Membership

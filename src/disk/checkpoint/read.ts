@@ -11,7 +11,7 @@ import type { Rebuilder } from '../../store/saving/rebuild.ts'
 import type { RowBlock } from '../../store/saving/row-block.ts'
 import type { RowSpan } from '../../store/saving/row-span.ts'
 import { addRowToChecksum, decodeNode, pathOfKey, rowHasTtl, Section } from '../../store/saving/rows.ts'
-import { ANY_KEY_LOST } from '../errors.ts'
+import { ANY_KEY_MAY_BE_LOST } from '../errors.ts'
 import type { Files, Throttle } from '../files.ts'
 import type { StoredBlock } from '../history/block.ts'
 import { Deadlines } from './deadlines.ts'
@@ -43,7 +43,7 @@ export async function readCheckpoint(
 ): Promise<LoadedCheckpoint> {
   const { rebuilder, throttle, progress } = options
   const folder = generationFolder(generation)
-  const damaged = (what: string): Error => files.damageError({ file: folder, what, missing: ANY_KEY_LOST })
+  const damaged = (what: string): Error => files.damageError({ file: folder, what, missing: ANY_KEY_MAY_BE_LOST })
   const treeChecksum = new TreeChecksum()
   const blocks: StoredBlock[] = []
   const deadlines = new Deadlines()
@@ -101,7 +101,7 @@ export async function readCheckpoint(
 
   const fileDamage = await files.readDb(folder, verifyAndProcessRows, throttle)
   const incompleteError = (what: string): Error =>
-    fileDamage === undefined ? damaged(what) : files.damageError({ ...fileDamage, missing: ANY_KEY_LOST })
+    fileDamage === undefined ? damaged(what) : files.damageError({ ...fileDamage, missing: ANY_KEY_MAY_BE_LOST })
   if (header === undefined) throw incompleteError('its head is missing')
   if (treeChecksum.count !== header.nodes.count)
     throw incompleteError(`it has ${treeChecksum.count} keys and directories, and had ${header.nodes.count}`)

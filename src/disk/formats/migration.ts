@@ -13,7 +13,7 @@ import { HISTORY_LIMITS_DEFAULT } from '../../store/options.ts'
 import type { RowsVisitor } from '../../store/saving/row-block.ts'
 import { RowImporter } from '../../store/saving/row-importer.ts'
 import type { Row, StateRow } from '../../store/saving/rows.ts'
-import { ANY_KEY_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
+import { ANY_KEY_MAY_BE_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
 import { readLevelDb } from '../leveldb/read.ts'
 import type { DbLocation } from '../leveldb/verify.ts'
 import { readSyncMark, SYNC_MARK_FILE } from '../wal/sync-mark.ts'
@@ -40,6 +40,7 @@ const WHOLE_HISTORY = {
 
 export interface LegacyDatabase extends DbSummary {
   readonly location: DbLocation
+  /** The version of the data format. */
   readonly version: number
 }
 
@@ -54,7 +55,7 @@ export async function migrate(
 ): Promise<void> {
   const { location, version, rowCount } = old
   const damaged = (what: string, cause?: unknown): Error =>
-    dataDamaged(location.directory, { file: location.folder, what, missing: ANY_KEY_LOST }, cause)
+    dataDamaged(location.directory, { file: location.folder, what, missing: ANY_KEY_MAY_BE_LOST }, cause)
   const ring = version === 2 ? await rowsOfRing(old) : []
   const latestMetaRow = (key: Buffer): Buffer | undefined => {
     const newer = ring.findLast((row) => row.key.equals(key))

@@ -45,7 +45,8 @@ export async function summarizeDb(location: DbLocation): Promise<DbSummary> {
  */
 export async function whileLocked<T>({ directory, folder }: DbLocation, work: () => Promise<T>): Promise<T> {
   const path = join(directory, folder, LOCKING_FOLDER)
-  const [lock, alias] = [join(directory, folder, 'LOCK'), join(path, 'LOCK')]
+  const lock = join(directory, folder, 'LOCK')
+  const alias = join(path, 'LOCK')
   await rm(path, { recursive: true, force: true })
   await mkdir(path, { mode: 0o700 })
   await link(lock, alias)
@@ -66,7 +67,10 @@ export async function appendRow(location: DbLocation, key: Buffer, value: Buffer
   const { manifest, needed } = await filesOf(location)
   const journals = await readJournals(location, manifest, needed)
   const journal = journals.at(-1)
-  assert(journal !== undefined && key.length + value.length < 128, 'there is a journal, and lengths take one byte')
+  assert(
+    journal !== undefined && key.length + value.length < 128,
+    'a journal must exist, and the row must be under 128 bytes',
+  )
   const last = journals.flatMap(({ records }) => records).at(-1)
   const header = Buffer.alloc(12)
   header.writeBigUInt64LE(

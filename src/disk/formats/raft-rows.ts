@@ -45,10 +45,7 @@ export function readRaftRows(rows: readonly StateRow[]): OldRaft {
   if (rows.length === (application === undefined ? 0 : 1)) return { raft: undefined, metadata }
 
   const [identity, hardState, start, members] = ['i', 'h', 's', 'm'].map((letter) => metadataRows.get(letter))
-  assert(
-    identity && hardState && start && members,
-    'rows of the log are missing that were written together with the first',
-  )
+  assert(identity && hardState && start && members, 'the log lacks its identity, hard state, start or membership row')
   const [index, term, stampMs] = start.map(Number) as [number, number, number]
   const entries = allEntries.filter((entry) => entry.index > index)
   assert((entries[0]?.index ?? index + 1) === index + 1, `the log has a hole before index ${entries[0]?.index}`)
@@ -79,6 +76,6 @@ function bodyOf([key, value]: StateRow): Buffer {
 }
 
 function membershipOf(voters: unknown, learners: unknown): Membership {
-  assert(Array.isArray(voters) && Array.isArray(learners), 'a membership row holds two lists')
+  assert(Array.isArray(voters) && Array.isArray(learners), 'a membership row must list voters and learners')
   return { voters: voters.map((id) => memberId(String(id))), learners: learners.map((id) => memberId(String(id))) }
 }

@@ -22,10 +22,13 @@ export interface ValueRef {
 
 /** Describes a block on disk. */
 export interface StoredBlock {
+  /** The store indexes of the block's events, as ranges without gaps. */
   readonly runs: readonly EventRun[]
   /** The size that counts against the history window: the recent events that are kept for watchers. */
   readonly bytes: number
+  /** The number of the history file that holds the block. */
   readonly file: number
+  /** The block's byte offset in that file. */
   readonly from: number
   readonly length: number
   readonly checksum: number

@@ -27,7 +27,7 @@ export interface ThinningParts {
 }
 
 /** @param blocks All blocks, including the new ones of this checkpoint. @returns the blocks that the checkpoint keeps, in order. */
-export async function thinHistory(
+export async function pruneHistory(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
   {

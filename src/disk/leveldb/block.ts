@@ -16,7 +16,8 @@ const KEYS_BYTES_MIN = 16 * 1024
 
 /** Orders internal keys by user key, and then newest first. */
 export function compareInternalKeys(a: Buffer, b: Buffer): number {
-  const [endOfA, endOfB] = [a.length - SUFFIX_BYTES, b.length - SUFFIX_BYTES]
+  const endOfA = a.length - SUFFIX_BYTES
+  const endOfB = b.length - SUFFIX_BYTES
   const byKey = a.subarray(0, endOfA).compare(b.subarray(0, endOfB))
   return byKey !== 0 ? byKey : readSequenceNumber(b, endOfB) - readSequenceNumber(a, endOfA)
 }

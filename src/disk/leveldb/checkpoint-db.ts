@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { type DatabaseOptions, Level } from 'level'
 import { syncFolder } from '../../platform/sync-folder.ts'
-import { ANY_KEY_LOST, dataDamaged, diskFailed, isMissing } from '../errors.ts'
+import { ANY_KEY_MAY_BE_LOST, dataDamaged, diskFailed, isMissing } from '../errors.ts'
 import type { CheckpointDb } from '../files.ts'
 import { sizeOfFiles } from '../usage.ts'
 import { checkCopy, copyLevelDb } from './copy.ts'
@@ -72,7 +72,7 @@ export async function openCheckpointDb(
 /** A missing file is reported as damage, since memory still has its content and it can be repaired. */
 function toWriteError({ directory, folder }: DbLocation, error: unknown): Error {
   if (!isMissing(error)) return diskFailed(directory, 'write to', error)
-  return dataDamaged(directory, { file: folder, what: 'files of it are missing', missing: ANY_KEY_LOST }, error)
+  return dataDamaged(directory, { file: folder, what: 'files of it are missing', missing: ANY_KEY_MAY_BE_LOST }, error)
 }
 
 /** LevelDB's LOG and MANIFEST files, and the total size at which the database should be reopened. */

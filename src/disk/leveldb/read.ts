@@ -8,7 +8,7 @@ import { basename, join, relative } from 'node:path'
 import type { Damage } from '../../store/errors.ts'
 import type { RowsVisitor } from '../../store/saving/row-block.ts'
 import type { Row } from '../../store/saving/rows.ts'
-import { ANY_KEY_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
+import { ANY_KEY_MAY_BE_LOST, dataDamaged, fileUnreadable, LAST_WRITES_LOST } from '../errors.ts'
 import type { Throttle } from '../files.ts'
 import { FieldError } from './fields.ts'
 import { findGap, rowsOfBatch } from './journals.ts'
@@ -50,7 +50,8 @@ export async function readLevelDb(
       .filter((each) => MANIFEST.test(each))
       .toSorted()
       .at(-1)
-    if (name === undefined) throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY_LOST })
+    if (name === undefined)
+      throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY_MAY_BE_LOST })
   }
   const { manifest, tornAt } = await readManifestFile(location, name)
   if (tornAt !== undefined) recordDamage(name, `it ends in the middle of a record, at byte ${tornAt}`)
@@ -65,7 +66,7 @@ export async function readLevelDb(
   } catch (error) {
     const file = error instanceof Error && 'path' in error ? relative(directory, String(error.path)) : folder
     if (error instanceof FieldError)
-      throw dataDamaged(directory, { file, what: error.message, missing: ANY_KEY_LOST }, error)
+      throw dataDamaged(directory, { file, what: error.message, missing: ANY_KEY_MAY_BE_LOST }, error)
     throw fileUnreadable(directory, file, error)
   }
   return fileDamage

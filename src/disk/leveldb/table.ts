@@ -17,6 +17,7 @@ export const SNAPPY_COMPRESSED = 1
 const CHUNK_BYTES = 1024 * 1024
 
 export interface BlockRange {
+  /** The start offset. */
   readonly from: number
   /** The end offset, including the trailer. */
   readonly to: number

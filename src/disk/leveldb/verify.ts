@@ -6,7 +6,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ANY_KEY_LOST, dataDamaged, fileUnreadable, isDamage, LAST_WRITES_LOST } from '../errors.ts'
+import { ANY_KEY_MAY_BE_LOST, dataDamaged, fileUnreadable, isDamage, LAST_WRITES_LOST } from '../errors.ts'
 import { compareInternalKeys } from './block.ts'
 import { FieldError } from './fields.ts'
 import { findGap } from './journals.ts'
@@ -81,10 +81,10 @@ export async function checkFiles(location: DbLocation, allowTornEnd: boolean): P
   const [repairs] = candidates
   if (repairs !== undefined && candidates.length === 1) return { isNew: false, repairs }
   if (current !== undefined)
-    throw damagedError(location, current, 'it is missing, and no other can stand in for it', ANY_KEY_LOST)
+    throw damagedError(location, current, 'it is missing, and no other can stand in for it', ANY_KEY_MAY_BE_LOST)
   const which = manifests.length === 0 ? 'there is no MANIFEST' : 'no single MANIFEST fits the other files'
   const what = names.includes(CURRENT) ? 'it names no file' : 'it is missing'
-  throw damagedError(location, CURRENT, `${what}, and ${which}`, ANY_KEY_LOST)
+  throw damagedError(location, CURRENT, `${what}, and ${which}`, ANY_KEY_MAY_BE_LOST)
 }
 
 /** The names of the files that a database needs, and of its obsolete tables and journals. */
@@ -93,7 +93,8 @@ export async function filesOf(
 ): Promise<{ readonly manifest: Manifest; readonly needed: readonly string[]; readonly obsolete: readonly string[] }> {
   const names = await namesIn(location)
   const current = await readCurrent(location, names)
-  if (current === undefined) throw damagedError(location, CURRENT, 'it is missing, or names no file', ANY_KEY_LOST)
+  if (current === undefined)
+    throw damagedError(location, CURRENT, 'it is missing, or names no file', ANY_KEY_MAY_BE_LOST)
   const { manifest } = await readManifestFile(location, current)
   const journals = names.filter((name) => JOURNAL.test(name) && numberOf(name) >= manifest.logNumber)
   const needed = new Set([CURRENT, current, ...tablesOf(manifest, names).keys(), ...journals])
@@ -154,7 +155,7 @@ async function checkTableFile(location: DbLocation, name: string, size: number):
   const problem = await checkTable(pathOf(location, name), size).catch((error: unknown) => {
     throw fileUnreadable(location.directory, join(location.folder, name), error)
   })
-  if (problem !== undefined) throw damagedError(location, name, problem, ANY_KEY_LOST)
+  if (problem !== undefined) throw damagedError(location, name, problem, ANY_KEY_MAY_BE_LOST)
 }
 
 export async function readManifestFile(
@@ -163,12 +164,12 @@ export async function readManifestFile(
 ): Promise<{ readonly manifest: Manifest; readonly tornAt: number | undefined }> {
   const { records, tornAt, damagedAt } = readLogFile(await readWhole(location, name))
   if (damagedAt !== undefined) {
-    throw damagedError(location, name, `the record at byte ${damagedAt} is not what was written`, ANY_KEY_LOST)
+    throw damagedError(location, name, `the record at byte ${damagedAt} is not what was written`, ANY_KEY_MAY_BE_LOST)
   }
   try {
     return { manifest: readManifest(records), tornAt }
   } catch (error) {
-    if (error instanceof FieldError) throw damagedError(location, name, error.message, ANY_KEY_LOST)
+    if (error instanceof FieldError) throw damagedError(location, name, error.message, ANY_KEY_MAY_BE_LOST)
     throw error
   }
 }

@@ -27,12 +27,14 @@ const METADATA_AT = HEADER_BYTES + 4
 
 export interface SegmentName {
   readonly number: number
+  /** A random number from the file name, which seeds the CRC of each record header. */
   readonly salt: number
 }
 
 export interface LogRecord {
   /** Increases by one with each record, across segments. The first record has 1. */
   readonly sequence: number
+  /** The number of the oldest segment that recovery needs, as of this record. */
   readonly firstSegment: number
   /** Changes to the log metadata. The first record of a segment has the complete metadata. */
   readonly metadata: LogMetadataChanges

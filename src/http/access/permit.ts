@@ -24,6 +24,7 @@ const TOO_MANY_ATTEMPTS: ClusterRefusal = {
 /** The caller has lost a required permission. Nothing was read or written. */
 export interface AccessDenial {
   readonly ok: false
+  /** The caller that was denied access. */
   readonly denied: Caller
 }
 

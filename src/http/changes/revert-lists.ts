@@ -15,7 +15,9 @@ import type { HistorySearcher } from './history-searcher.ts'
 import { type KeyLookup, type KeyTransition, SHAPE_CHARS_MAX } from './revert-plan.ts'
 
 export interface PastChange {
+  /** The content of each affected key before and after the change, by path. */
   readonly transitions: ReadonlyMap<string, KeyTransition>
+  /** The store index of the change's last event. */
   readonly lastIndex: number
   readonly isTransaction: boolean
 }
@@ -43,7 +45,8 @@ export async function findModifiedLists(
     for (const path of paths) for (let at = path; !touched.has(at); at = parentOf(at)) touched.add(at)
   }
   const oldShapes = await changedAfter(lastIndex, (key) => isShapeKey(key) && touched.has(parentOf(key)), history)
-  const [pathsWithShape, lists] = [new Set<string>(), new Set<string>()]
+  const pathsWithShape = new Set<string>()
+  const lists = new Set<string>()
   const visit = (node: DocumentNode | undefined, path: string): void => {
     if (node === undefined || !touched.has(path)) return
     pathsWithShape.add(path)

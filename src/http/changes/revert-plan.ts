@@ -119,6 +119,7 @@ export interface RevertPlan {
 
 export interface RevertPlanOptions {
   readonly tree: KeyLookup
+  /** The current wall-clock time, from which restored TTLs count. */
   readonly wallMs: number
   /** Whether a directory was created implicitly for a key of the change, and may be deleted with that key. */
   readonly isImplicitDirectory: (directory: Node) => boolean

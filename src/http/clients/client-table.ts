@@ -16,6 +16,7 @@ const ADDRESS = Symbol('address')
 /** A client connection. In-process connections have no address. */
 export interface ClientSocket {
   readonly remoteAddress?: string | undefined
+  /** The client's normalized address, cached by `clientOf`. */
   [ADDRESS]?: string
 }
 

@@ -227,7 +227,7 @@ export class Listeners {
   }
 
   #secureServer(options: ServerOptions, alsoPlain: boolean): Server {
-    assert(this.#makeSecureServer !== undefined, 'https URLs are listened at only where TLS is configured')
+    assert(this.#makeSecureServer !== undefined, 'listening on an https URL requires TLS to be configured')
     return this.#makeSecureServer(options, this.#listener, alsoPlain)
   }
 }
@@ -250,7 +250,7 @@ function interceptConnections(server: Server, fastPath: FastPathConnections | un
   const event = connectionEventName(server)
   // On an https server, other listeners inspect each connection first, so the listener of `node:http` is the last one.
   const serve = server.listeners(event).at(event === 'connection' ? 0 : -1) as ((socket: Duplex) => void) | undefined
-  assert(serve !== undefined, 'an HTTP server serves connections')
+  assert(serve !== undefined, 'the HTTP server must have a connection listener')
   server.off(event, serve)
   const serveWithNodeHttp = (socket: Duplex): void => {
     serve.call(server, socket)

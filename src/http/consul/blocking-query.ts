@@ -30,6 +30,7 @@ export interface QueryDependencies {
   readonly guard: Guard
   readonly blockedQueries: BlockedQueries
   readonly bodies: SharedBodies
+  /** Limits the number of requests in flight at this member. */
   readonly inFlight: SharedLimit
 }
 
@@ -61,6 +62,7 @@ interface AuthorizedView extends SubjectView {
 
 export interface QueryResult extends BodyKey {
   readonly render: RenderBody
+  /** Returns the status and headers for a body of this size. */
   headOf(bodyBytes: number): ResponseHead
 }
 

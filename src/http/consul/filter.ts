@@ -15,6 +15,7 @@ type Predicate = (instance: ServiceInstance) => boolean
 type Labels = Readonly<Record<string, string>>
 
 export interface InstanceFilter {
+  /** The source of the filter expressions, as a JSON array. */
   readonly text: string
   readonly matches: Predicate
 }
@@ -114,7 +115,8 @@ function compare(selector: string | undefined, operator: 'equals' | 'contains', 
   const key = indexed === undefined ? dotted : literal(indexed)
   const value = literal(token)
   const matchesValue = (text = ''): boolean => (operator === 'equals' ? text === value : text.includes(value))
-  const [name, labels] = [STRING_SELECTORS.get(field), MAP_SELECTORS.get(field)]
+  const name = STRING_SELECTORS.get(field)
+  const labels = MAP_SELECTORS.get(field)
   if (labels && key !== undefined)
     return (instance) => Object.hasOwn(labels(instance), key) && matchesValue(labels(instance)[key])
   if (name && key === undefined) return (instance) => matchesValue(name(instance))

@@ -23,8 +23,17 @@ export function consulStatus({ status }: Pick<ListedInstance, 'status'>): 'passi
 export function healthEntry(details: InstanceDetails): object {
   const { id, name, tags, host, port, attrs, weight } = details.instance
   const service = {
-    ...{ ID: id, Service: name, Tags: tags, Address: host, TaggedAddresses: {}, Meta: attrs, Port: port },
-    ...{ Weights: { Passing: weight, Warning: weight }, EnableTagOverride: false, Proxy: NO_PROXY, Connect: {} },
+    ID: id,
+    Service: name,
+    Tags: tags,
+    Address: host,
+    TaggedAddresses: {},
+    Meta: attrs,
+    Port: port,
+    Weights: { Passing: weight, Warning: weight },
+    EnableTagOverride: false,
+    Proxy: NO_PROXY,
+    Connect: {},
     ...indexesOf(details),
   }
   return { Node: nodeEntry(details), Service: service, Checks: [checkEntry(details)] }
@@ -34,11 +43,25 @@ export function healthEntry(details: InstanceDetails): object {
 export function catalogEntry(details: InstanceDetails): object {
   const { id, name, tags, host, port, attrs, weight } = details.instance
   return {
-    ...{ ID: '', Node: nodeName(details.instance), Address: host, Datacenter: details.datacenter },
-    ...{ TaggedAddresses: {}, NodeMeta: {}, ServiceKind: '', ServiceID: id, ServiceName: name, ServiceTags: tags },
-    ...{ ServiceAddress: host, ServiceTaggedAddresses: {}, ServiceWeights: { Passing: weight, Warning: weight } },
-    ...{ ServiceMeta: attrs, ServicePort: port, ServiceEnableTagOverride: false },
-    ...{ ServiceProxy: NO_PROXY, ServiceConnect: {}, ...indexesOf(details) },
+    ID: '',
+    Node: nodeName(details.instance),
+    Address: host,
+    Datacenter: details.datacenter,
+    TaggedAddresses: {},
+    NodeMeta: {},
+    ServiceKind: '',
+    ServiceID: id,
+    ServiceName: name,
+    ServiceTags: tags,
+    ServiceAddress: host,
+    ServiceTaggedAddresses: {},
+    ServiceWeights: { Passing: weight, Warning: weight },
+    ServiceMeta: attrs,
+    ServicePort: port,
+    ServiceEnableTagOverride: false,
+    ServiceProxy: NO_PROXY,
+    ServiceConnect: {},
+    ...indexesOf(details),
   }
 }
 
@@ -59,10 +82,16 @@ export function checkEntry(details: InstanceDetails): object {
     : { CheckID: `service:${id}`, Name: check }
   const sinceText = since === '' ? '' : `${status} since ${since}`
   return {
-    ...{ Node: nodeName(instance), ...identity, Status: consulStatus(instance) },
+    Node: nodeName(instance),
+    ...identity,
+    Status: consulStatus(instance),
     // Consul has the reason for maintenance in the notes, and no field for a time.
     ...(isDrained ? { Notes: reason, Output: sinceText } : { Notes: sinceText, Output: reason }),
-    ...{ ServiceID: id, ServiceName: name, ServiceTags: tags, Type: isDrained ? 'maintenance' : 'ttl', Definition: {} },
+    ServiceID: id,
+    ServiceName: name,
+    ServiceTags: tags,
+    Type: isDrained ? 'maintenance' : 'ttl',
+    Definition: {},
     // Traefik reloads when the list of checks differs. The index makes it differ for a new port too.
     ...indexesOf(details),
   }

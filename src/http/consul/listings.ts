@@ -23,6 +23,7 @@ export interface ListingInput {
   readonly services: Iterable<ListedService>
   readonly query: ConsulQuery
   readonly datacenter: string
+  /** Called if the response omits some of a service's tags. */
   onTagsLeftOut(): void
 }
 

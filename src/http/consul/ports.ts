@@ -14,9 +14,11 @@ export interface ListedInstance {
 
 export interface ListedService {
   readonly name: string
+  /** The number of instances. */
   readonly size: number
   /** Sorted by id. */
   readonly instances: readonly ListedInstance[]
+  /** The number of instances with each status. */
   readonly counts: Readonly<Record<InstanceStatus, number>>
   /** The distinct tags of all instances. Undefined if there was no memory to cache them, so that they must be read from the instances. */
   readonly tags: Iterable<string> | undefined

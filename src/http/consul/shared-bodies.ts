@@ -34,6 +34,7 @@ export interface ResponseHead {
 
 export interface BodyReceiver {
   readonly reply: FastifyReply
+  /** Returns the status and headers for a body of this size. */
   headOf(bodyBytes: number): ResponseHead
   /** Checked just before the body is sent, since rendering a long body also reads later states of the store. */
   isAuthorized(): boolean

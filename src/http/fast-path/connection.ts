@@ -32,6 +32,7 @@ export interface FastPathOptions {
 
 export interface ConnectionOwner {
   readonly options: FastPathOptions
+  /** Limits how many responses are sent in one event loop iteration. */
   readonly pacer: Pacer
   readonly isClosing: boolean
   remove(connection: FastPathConnection): void

@@ -9,6 +9,7 @@ import { bodyType } from '../request/media-type.ts'
 import { HOST } from '../request/protocol-checks.ts'
 
 export interface RequestHead {
+  /** The raw headers: the text after the request line, including the final empty line. */
   readonly text: string
   /** The length of the body. */
   readonly bodyBytes: number

@@ -23,6 +23,7 @@ export interface OtherRequest extends Pick<RequestHead, 'closesConnection'> {
    * must go through `node:http`.
    */
   readonly kind: 'partial' | 'routed'
+  /** The number of body bytes that have not arrived yet. */
   readonly missingBytes: number
 }
 

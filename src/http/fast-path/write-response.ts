@@ -26,6 +26,7 @@ export function formatHead(
 
 /** The unsent part of a chunked response. Either field may be empty. */
 export interface ResponseRemainder {
+  /** The status line and headers. */
   readonly head: string
   readonly body: string
 }

@@ -80,7 +80,8 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
     async (request, reply) => {
       const { user, ttl, note } = request.body
       const text = newToken()
-      const [hash, createdMs] = [hashToken(text), member.wallNowMs()]
+      const hash = hashToken(text)
+      const createdMs = member.wallNowMs()
       const token = { id: tokenIdOf(hash), user, hash, createdMs, expiresMs: ttl && createdMs + ttl * 1000, note }
       await change(request, () => decideTokenAdd(records, token))
       reply.code(201).header('cache-control', 'no-store')

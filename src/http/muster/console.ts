@@ -19,7 +19,7 @@ export interface ConsoleRoutesOptions {
   readonly mode: ConsoleMode
   /** The directory that `npm run build` writes the console to. */
   readonly folder: string
-  /** The clusters that the console shows. Defaults to the cluster of the member that serves it. */
+  /** The clusters that the console shows. Defaults to the cluster of the member that serves it. `base` is the API path prefix. */
   readonly clusters?: readonly { readonly name: string; readonly base: string }[]
 }
 

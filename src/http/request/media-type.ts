@@ -1,6 +1,7 @@
 /** The `Content-Type` of a request body: is it a form, something else, or malformed? */
 import { MIMEType } from 'node:util'
 
+/** The kind of a request body. `fault` is the error message for a malformed Content-Type. */
 export type BodyType = 'form' | 'other' | { readonly fault: string }
 
 /** The content type of a form, exactly as nearly all clients send it. */

@@ -13,10 +13,12 @@ import type { MemberPort } from '../ports.ts'
 
 export interface RouteContext {
   readonly member: MemberPort
+  /** Authenticates and authorizes requests. */
   readonly guard: Guard
   readonly audit: Audit
   /** Set by `--require-login`. See `requireLoginAccess` in `declarations.ts`. */
   readonly requireLogin: boolean
+  /** Set by `--enforce-login`: authentication cannot be disabled through this member. */
   readonly enforceLogin: boolean
   readonly log: Log
   readonly limits: HttpLimits
@@ -27,6 +29,7 @@ export interface RouteContext {
   readonly slicer: TimeSlicer
   /** Limits the writes and quorum reads in flight. */
   readonly inFlight: SharedLimit
+  /** Limits the total size of the request bodies that are being received or queued. */
   readonly bodyBudget: SharedLimit
   readonly clients: ClientTable
   /** Creates a `SharedLimit` for one of the `HttpLimits`. Its refusals are recorded in `clients`. */

@@ -30,6 +30,7 @@ export interface BootstrapStatus {
   readonly clusterId: string
   readonly memberId: MemberId
   readonly disk: string
+  /** The member's Paxos acceptor state. */
   readonly pledge: BootstrapAcceptorState
 }
 

@@ -73,6 +73,7 @@ export function isMajority(members: readonly unknown[], memberCount: number): bo
 
 /** An undefined ballot sorts before all others. */
 function compareBallots(a: Ballot | undefined, b: Ballot | undefined): number {
-  const [left, right] = [a?.by ?? '', b?.by ?? '']
+  const left = a?.by ?? ''
+  const right = b?.by ?? ''
   return (a?.round ?? 0) - (b?.round ?? 0) || (left < right ? -1 : left > right ? 1 : 0)
 }

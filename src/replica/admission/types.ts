@@ -80,6 +80,7 @@ export interface JoinRequest {
    */
   readonly kind: 'claim' | 'replace' | 'retry' | 'confirm'
   readonly clusterId: string
+  /** The cluster incarnation id. */
   readonly founding: string
   readonly memberId: MemberId
   readonly disk: string

@@ -17,9 +17,11 @@ export interface FollowerLatency {
 
 export interface FollowerCounts {
   readonly latency: FollowerLatency
+  /** The number of appends that the follower rejected, plus messages to it that were dropped. */
   fail: number
+  /** The number of appends that the follower accepted. */
   success: number
-  /** The append being timed; one at a time is enough for an average. */
+  /** The last index of the append being timed, or 0 if there is none. Timing one append at a time is enough for an average. */
   sampleIndex: Index
   sampleSentMs: number
 }

@@ -91,7 +91,7 @@ export class Applier {
     this.#parts.expirer.onApplied(entry.seq)
     const waiter = this.#parts.waiters.find(entry.seq)
     if (waiter === undefined) return
-    assert(outcome !== undefined, 'a command has an outcome')
+    assert(outcome !== undefined, 'applying a command must produce an outcome')
     this.#parts.waiters.completeWrite(waiter, outcome)
   }
 }

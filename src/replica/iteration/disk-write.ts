@@ -30,6 +30,7 @@ export interface DiskWriteBuilderParts {
   readonly indexSteps: IndexSteps
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
+  /** Returns whether free disk space is low. */
   readonly isDiskShort: (() => boolean) | undefined
 }
 

@@ -28,8 +28,8 @@ export type MemberChange =
       readonly id: MemberId
       readonly peerUrls: readonly string[]
       /**
-       * The store index of the last change of `id` that the proposer had seen, or 0 if it did not know `id`. The URLs themselves would not
-       * do, since they may have been changed back. Undefined in entries that predate this field.
+       * The store index of the last change of `id` that the proposer had seen, or 0 if it did not know `id`. Comparing the URLs is not
+       * enough, since they may have been changed back. Undefined in entries that predate this field.
        */
       readonly seenIndex: number | undefined
     }

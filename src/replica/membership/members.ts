@@ -29,6 +29,7 @@ import {
 export interface MembersParts {
   readonly id: MemberId
   readonly restored: Pick<StoredRaftState, 'membership'>
+  /** The binding table, which binds each member id to one data directory. */
   readonly bindings: BindingTableData
   readonly raft: Pick<Raft, 'applyMembership' | 'markDemoted'>
   readonly store: StateMachine
@@ -116,7 +117,7 @@ export class ReplicaMembers {
     this.#bindDisk(change)
     log.info({ change: change.kind, member: change.id, index: entry.index }, 'the members of the cluster changed')
     for (const { id } of store.members.list())
-      assert(this.receivesLog(memberId(id)), 'every member of the list gets the log')
+      assert(this.receivesLog(memberId(id)), 'every member in the member list must be a target of log replication')
     return undefined
   }
 

@@ -89,7 +89,7 @@ export class LargeProposals {
    * @param own This member's waiting large proposals, in order.
    * @returns The number of leading `own` proposals to append, or a follower's message, or undefined if nothing is waiting.
    */
-  nextBatch(own: readonly Proposal[]): { readonly ownCount: number } | Propose | undefined {
+  nextBatch(own: readonly Proposal[]): { readonly localCount: number } | Propose | undefined {
     const [held] = this.#heldBack
     if (held !== undefined && (own.length === 0 || !this.#prefersOwn)) {
       this.#prefersOwn = true
@@ -100,13 +100,13 @@ export class LargeProposals {
     if (own.length === 0) return undefined
     this.#prefersOwn = false
     let bytes = 0
-    let ownCount = 0
+    let localCount = 0
     for (const { data } of own) {
       bytes += data.length
-      if (ownCount > 0 && bytes > this.#bounds.batchBytesMax) break
-      ownCount++
+      if (localCount > 0 && bytes > this.#bounds.batchBytesMax) break
+      localCount++
     }
-    return { ownCount }
+    return { localCount }
   }
 
   /** Records that a batch ending at `lastIndex` was appended. */

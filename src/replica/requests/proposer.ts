@@ -52,7 +52,7 @@ export class Proposer {
     if (!this.#largeProposals.mayAppend(this.#raft.term, nowMs, writtenIndex)) return
     const next = this.#largeProposals.nextBatch(own.map((waiter) => waiter.proposal))
     if (next === undefined) return
-    if ('ownCount' in next) this.#submit(own.slice(0, next.ownCount))
+    if ('localCount' in next) this.#submit(own.slice(0, next.localCount))
     else this.#raft.step(next)
     this.#largeProposals.markAppended(nowMs, this.#raft.status().lastIndex)
   }

@@ -92,7 +92,10 @@ export class Requests {
    */
   toProposal(command: Command): Proposal {
     const { level } = this.#parts.store
-    assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
+    assert(
+      level >= COMMANDS[command.kind].level,
+      'a command may be proposed only if the feature level of the cluster supports it',
+    )
     return this.#makeProposal(EntryKind.command, encodeCommand(command, level))
   }
 

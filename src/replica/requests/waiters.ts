@@ -18,7 +18,7 @@ export interface WriteWaiter {
   readonly done: (result: ReplicaWriteResult) => void
   readonly startedMs: number
   readonly deadlineMs: number
-  /** Term in which it was handed to the core; 0 while it waits for a leader here. */
+  /** The term in which the write was proposed to Raft, or 0 while it waits on this member for a leader. */
   proposedTerm: Term
 }
 

@@ -18,7 +18,8 @@ const RELEASE_GRACE_MS_MAX = 15_000
 
 /** Whether most instances of these services have recently stopped renewing, without deregistering. */
 export function isMassExpiry(services: readonly RenewalStats[]): boolean {
-  let [lapsed, confirmed] = [0, 0]
+  let lapsed = 0
+  let confirmed = 0
   for (const stats of services) {
     lapsed += stats.overdue.length + stats.newlyHeld + stats.expired
     confirmed += stats.renewing
@@ -61,6 +62,6 @@ export function instancesToRelease(stats: RenewalStats, clockMs: number): readon
   )
 }
 
-function hasConfirmedInstance({ renewing, nearlyOverdue, confirmedUnholdable }: RenewalStats): boolean {
-  return renewing > nearlyOverdue || confirmedUnholdable > 0
+function hasConfirmedInstance({ renewing, nearlyOverdue, confirmedWithoutLease }: RenewalStats): boolean {
+  return renewing > nearlyOverdue || confirmedWithoutLease > 0
 }

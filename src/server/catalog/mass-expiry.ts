@@ -46,6 +46,7 @@ export interface MassExpiryParts extends HoldParts {
   readonly freshness: Pick<Freshness, 'ageMs' | 'wasConfirmed'>
   /** The maximum number of instances to track. The services that were registered first take priority. */
   readonly leasesMax: number
+  /** Called when a service cannot be tracked within `leasesMax`. */
   readonly onIncomplete: () => void
 }
 

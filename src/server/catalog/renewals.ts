@@ -19,8 +19,11 @@ import { Lease } from './lease.ts'
 const IN_ORDER_KEY = /^\d{20}$/
 
 export interface LapsedInstance {
+  /** The key that holds the instance's address. */
   readonly address: Node
+  /** The key that holds the instance's metadata, if there is one. */
   readonly record: Node | undefined
+  /** The path of the key that marks the instance as unconfirmed. */
   readonly markerPath: string
   readonly lease: Pick<Lease, 'ttlMs' | 'unheldDeadlineMs' | 'wasHeld'>
 }
@@ -32,7 +35,7 @@ export class RenewalStats {
   /** The renewing instances that will soon be overdue. */
   nearlyOverdue = 0
   /** Instances that count as confirmed but are never held: permanent instances, and addresses that may be locks. */
-  confirmedUnholdable = 0
+  confirmedWithoutLease = 0
   /** How long the service has continuously had a confirmed instance. */
   confirmedForMs = 0
   /** The smallest `Lease.marginMs` among the instances that may still need a hold. */
@@ -132,9 +135,9 @@ export class RenewalTracker {
     }
     if (this.#leases.size > found) this.#countRemoved(stats, clockMs)
     const hasLapsed = stats.overdue.length + stats.held.length > 0
-    if (hasLapsed && this.#hasPermanentInstance(directory)) stats.confirmedUnholdable += 1
+    if (hasLapsed && this.#hasPermanentInstance(directory)) stats.confirmedWithoutLease += 1
     this.#confirmedSinceMs =
-      stats.renewing + stats.confirmedUnholdable > 0 ? (this.#confirmedSinceMs ?? clockMs) : undefined
+      stats.renewing + stats.confirmedWithoutLease > 0 ? (this.#confirmedSinceMs ?? clockMs) : undefined
     stats.confirmedForMs = clockMs - (this.#confirmedSinceMs ?? clockMs)
     stats.obsoleteMarkers = [...markers]
     return stats
@@ -203,7 +206,7 @@ function countInstance(stats: RenewalStats, directory: Node, address: Node, leas
     stats.held.push(lapsedInstanceOf(directory, address, lease))
     if (clockMs < lease.unheldDeadlineMs) stats.newlyHeld += 1
   } else if (lease.mayBeLock) {
-    if (!lease.isNearlyOverdue(clockMs)) stats.confirmedUnholdable += 1
+    if (!lease.isNearlyOverdue(clockMs)) stats.confirmedWithoutLease += 1
   } else if (lease.isOverdue(clockMs)) {
     stats.overdue.push(lapsedInstanceOf(directory, address, lease))
   } else {

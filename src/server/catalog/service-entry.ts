@@ -20,6 +20,7 @@ const INSTANCES_MAX = 100_000
 export interface CatalogBudget {
   /** The bytes left for the tables of tags, and for records that the tree no longer has. */
   spareBytes: number
+  /** Called when a limit leaves a derived view of the catalog incomplete. */
   readonly onIncomplete: (view: DerivedView) => void
 }
 

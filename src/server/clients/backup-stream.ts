@@ -30,7 +30,11 @@ export async function openBackupStream(parts: BackupStreamParts): Promise<Backup
   const { stateMeta, chunks, release } = await driver.openStateView()
   const index = stateMeta.storeIndex
   const header = {
-    ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
+    takenAt: new Date(clock.wallMs()).toISOString(),
+    version,
+    clusterId,
+    member,
+    index,
     // `founding` is the id of the cluster incarnation (one creation of a cluster). A cluster that predates such ids uses its cluster id,
     // which still distinguishes it from any later incarnation.
     founding: replica.members.bindings.data.founding || clusterId,

@@ -22,7 +22,16 @@ export function buildMemberPort(
   const { requestBytesMax: queuedBytesMax, requestTimeoutMs: waitMsMax } = settings
   metrics.registerHistogram(transport.counters.roundTrips)
   return new ReplicaPort({
-    ...{ replica, transport, clock, clusterId, name, clusterTime, freshness, overload, stopping, diskUsage },
+    replica,
+    transport,
+    clock,
+    clusterId,
+    name,
+    clusterTime,
+    freshness,
+    overload,
+    stopping,
+    diskUsage,
     readHistory: (index) => driver.readPastEvents(index),
     metricsText: (mayRead) => metrics.text(mayRead),
     writeGate: new WriteGate({ replica, memory, vitals, clock, queuedBytesMax, queueTimeoutMs: waitMsMax }),

@@ -60,6 +60,7 @@ export interface MemberPortOptions {
   readonly memberChanges: MemberChangesPort
   /** Measures the size of the data directory. */
   readonly diskUsage: DiskUsage
+  /** Opens a backup of the member's state as a stream. */
   readonly openSavedState: () => Promise<BackupStream>
   readonly readHistory: MemberPort['readHistory']
   readonly freshness: Freshness

@@ -65,7 +65,10 @@ export class RenewalBatcher {
     this.#replica.write({ kind: 'renew', renewals: batch.map(({ renewal }) => renewal) }, (result) => {
       onCompleted?.()
       if ('condition' in result) return batch.forEach(({ done }) => void done(result))
-      assert(result.ok && result.renewedNodes !== undefined, 'the store refuses no renewal')
+      assert(
+        result.ok && result.renewedNodes !== undefined,
+        'a renew command must succeed and return the renewed nodes',
+      )
       let at = 0
       const { index } = result.event
       for (const [position, { renewal, done }] of batch.entries()) {

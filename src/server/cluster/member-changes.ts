@@ -103,7 +103,7 @@ export class MemberChangeService implements MemberChangesPort {
     }
     assert(
       result.refusal !== 'overtaken',
-      'one that was overtaken is asked for anew (`replica/membership/member-changes.ts`)',
+      'MemberChangeQueue must retry an outdated member update instead of returning it',
     )
     return { ok: false, reason: result.refusal }
   }

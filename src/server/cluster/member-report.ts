@@ -24,6 +24,7 @@ export interface MemberReporterParts {
   readonly version: string
   readonly diskUsage: Pick<DiskUsage, 'space'>
   readonly startupProgress: Pick<StartupProgress, 'notServingReason'>
+  /** Whether a peer URL is reachable from the network without a certificate, and is not in `--allow-insecure-urls`. */
   readonly isPeerPortOpen: boolean
 }
 

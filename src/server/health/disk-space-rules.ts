@@ -45,6 +45,7 @@ export interface DiskMeasurement {
 export type LimitingResource = 'disk' | 'quota'
 
 export interface SpaceStatus {
+  /** How full the disk or the quota is: `ample`, `low`, `full` or `out`. */
   readonly stage: CapacityStage
   readonly limitedBy: LimitingResource
   /** The space left on the disk or in the quota until the store may no longer grow. Negative beyond that point. */

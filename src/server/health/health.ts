@@ -17,7 +17,7 @@ import { Freshness } from './freshness.ts'
 import { MemoryMonitor } from './memory.ts'
 import { trackedInstancesMaxOf } from './memory-rules.ts'
 import { PeerVitals } from './peer-vitals.ts'
-import { IncompleteViewWarning } from './view-warning.ts'
+import { TruncatedCatalogWarning } from './view-warning.ts'
 
 interface HealthParts {
   readonly replica: Replica
@@ -33,7 +33,7 @@ export class HealthMonitors {
   readonly vitals: PeerVitals
   readonly freshness: Freshness
   readonly massExpiry: MassExpiryMonitor
-  readonly viewWarning: IncompleteViewWarning
+  readonly truncationWarning: TruncatedCatalogWarning
   readonly #context: MemberContext
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: HealthParts) {
@@ -59,11 +59,15 @@ export class HealthMonitors {
     this.clusterTime = new ClusterTime(systemClock, replica.alarms, setClockOffset)
     this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)
     const holdMs = config.holdMassExpiry ? config.holdMassExpiryMs : 0
-    this.viewWarning = new IncompleteViewWarning(replica.alarms)
+    this.truncationWarning = new TruncatedCatalogWarning(replica.alarms)
     this.massExpiry = new MassExpiryMonitor({
-      ...{ replica, log, holdMs, freshness: this.freshness, clock: context.clock },
+      replica,
+      log,
+      holdMs,
+      freshness: this.freshness,
+      clock: context.clock,
       leasesMax: trackedInstancesMaxOf(memoryBytes),
-      onIncomplete: () => this.viewWarning.reportIncomplete('massExpiry'),
+      onIncomplete: () => this.truncationWarning.reportIncomplete('massExpiry'),
     })
     this.consistency = new ConsistencyCheck({ ...peerParts, transport, log, schedule })
     this.vitals = new PeerVitals({ ...peerParts, space: this.diskSpace, memory: this.memory, time: this.clusterTime })
@@ -83,6 +87,6 @@ export class HealthMonitors {
   stop(): void {
     this.consistency.stop()
     this.vitals.stop()
-    this.viewWarning.stop()
+    this.truncationWarning.stop()
   }
 }

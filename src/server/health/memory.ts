@@ -139,7 +139,8 @@ export class MemoryMonitor {
     const hasProgressed =
       this.#snapshotRejectedAtIndex !== undefined && store.appliedIndex > this.#snapshotRejectedAtIndex
     if (hasProgressed) this.#snapshotRejectedAtIndex = undefined
-    const [stage, wasFull] = [this.#stage, this.isFull]
+    const stage = this.#stage
+    const wasFull = this.isFull
     this.#stage = isOutOfMemory(store.tree.bytes, this.memoryBytes)
       ? 'out'
       : memoryStageOf(store.tree.bytes, this.ownLimitBytes, stage)

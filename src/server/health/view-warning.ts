@@ -18,7 +18,7 @@ const MESSAGES = {
 
 export type DerivedView = keyof typeof MESSAGES
 
-export class IncompleteViewWarning {
+export class TruncatedCatalogWarning {
   readonly #alarms: Pick<Alarms, 'warnOrClear'>
   readonly #timers = new Map<DerivedView, NodeJS.Timeout>()
 

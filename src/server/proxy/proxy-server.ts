@@ -32,9 +32,11 @@ export interface ProxyServerOptions {
   readonly peerUrls: readonly string[]
   /** The URLs from the configuration, which alone may switch the proxy to another cluster. Defaults to `peerUrls`. */
   readonly configuredUrls?: readonly string[]
+  /** Resolves the configured URLs again. Called when none of the known members responds. */
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
   /** The identity of the cluster that an earlier run served. */
   readonly identity?: ClusterIdentity | undefined
+  /** How long the proxy skips a member that it could not reach. */
   readonly failureWaitMs: number
   readonly refreshIntervalMs: number
   readonly dialTimeoutMs: number

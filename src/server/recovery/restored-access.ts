@@ -11,9 +11,11 @@ import type { AuthPut } from '../../store/commands/command.ts'
 import type { RootToken } from '../config/member-folder.ts'
 
 export interface RestoredAccess {
+  /** The auth records to write after the restore. */
   readonly puts: readonly AuthPut[]
   /** The unexpired tokens in the snapshot. Some may have been revoked since it was taken. */
   readonly tokens: readonly { readonly id: string; readonly user: string; readonly note: string | undefined }[]
+  /** Messages for the operator. */
   readonly notices: readonly string[]
 }
 

@@ -41,6 +41,7 @@ export interface MemberData {
   readonly diskBytes: number
   readonly storeOptions: StoreOptions
   readonly state: StartState
+  /** Whether the data belong to the same cluster as the member's folder from `muster init`. */
   readonly folderMatch: FolderMatch
 }
 

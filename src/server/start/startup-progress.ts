@@ -35,6 +35,7 @@ export interface StartupProgressOptions {
   readonly tls: () => Promise<Pick<MemberTls, 'client'>>
   /** Receives periodic progress messages during a slow startup. */
   readonly onProgress: ((message: string) => void) | undefined
+  /** Overrides the time after which a startup counts as slow. */
   readonly slowStartMs?: number | undefined
 }
 

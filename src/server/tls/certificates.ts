@@ -43,6 +43,7 @@ export interface TlsMaterial {
   readonly chain: readonly X509Certificate[]
   /** The CAs against which other parties verify `leaf`. Empty if they are not known here. */
   readonly trustAnchors: readonly X509Certificate[]
+  /** Checks the other party's certificate, and returns the reason if it is rejected. */
   readonly peerCheck: PeerCheck | undefined
   /** A hash of the contents of all files. */
   readonly fingerprint: string
@@ -139,7 +140,13 @@ export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<
   const trustAnchors =
     (role === 'peer' ? trusted : folderBytes && certificatesIn(folderFile, folderBytes))?.certificates ?? []
   return {
-    ...{ options, context, leaf, trustAnchors, fingerprint: hash.digest('base64'), revocations, warnings },
+    options,
+    context,
+    leaf,
+    trustAnchors,
+    fingerprint: hash.digest('base64'),
+    revocations,
+    warnings,
     chain: leaf === undefined ? [] : chainOf(leaf, [...trustAnchors, ...trusted.certificates, ...chain]),
     peerCheck: role === 'peer' ? folderBytes && peerCheckIn(folderFile, folderBytes) : undefined,
   }

@@ -6,6 +6,7 @@ import { expiryWarningStartMs } from '../../platform/expiry.ts'
 /** The expiry of the certificate in a chain that expires first, in wall time. */
 export interface Expiry {
   readonly expiresMs: number
+  /** The time at which warnings about the expiry begin. */
   readonly warnFromMs: number
   readonly isCa: boolean
 }

@@ -21,6 +21,7 @@ const YIELD_MS = 25
 
 /** The interface to the member's overload detection. */
 export interface OverloadSignals {
+  /** Whether the oldest pending batch of TTL renewals has waited too long. */
   readonly areRenewalsLate: boolean
   /** Reports how long the oldest queued connection has waited. */
   recordHandshakeWait(ms: number): void

@@ -227,6 +227,7 @@ export interface Authorship {
   readonly author: string
 }
 
+/** Any command of the store. `by` holds its author and time. `fence` identifies the auth state that authorized it. */
 export type Command = (
   | KeyCommand
   | TransactionCommand

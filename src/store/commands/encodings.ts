@@ -185,7 +185,7 @@ export const REMOVE_MEMBER: Encoding<'removeMember'> = {
 
 export const AUTH: Encoding<'auth'> = {
   write(writer, command) {
-    assert(command.puts.length <= AUTH_PUTS_MAX, 'an auth command is small')
+    assert(command.puts.length <= AUTH_PUTS_MAX, 'an auth command must have at most AUTH_PUTS_MAX puts')
     writer.f64(command.prevAuthIndex)
     writer.u32(command.puts.length)
     for (const { key, value } of command.puts) {
@@ -222,7 +222,7 @@ export const SKIP_INDEX: Encoding<'skipIndex'> = {
 
 function writeIndex(writer: ByteWriter, { to }: { readonly to: number }): void {
   assert(Number.isSafeInteger(to) && to >= 0, 'an index is a whole number')
-  assert(to <= ADVANCED_INDEX_MAX, 'an advanced index leaves room for steps')
+  assert(to <= ADVANCED_INDEX_MAX, 'the target store index must not exceed ADVANCED_INDEX_MAX')
   writer.f64(to)
 }
 
@@ -255,10 +255,10 @@ function writeTransaction(
     if (prevValue !== undefined) writer.string(prevValue)
     if (unchangedSince !== undefined) writer.f64(unchangedSince)
   }
-  assert(changes.length > 0, 'a transaction changes something')
+  assert(changes.length > 0, 'a transaction must have at least one change')
   writer.u32(changes.length)
   for (const change of changes) {
-    assert(change.kind !== 'create' || !change.inOrder, 'a change of a transaction names its key')
+    assert(change.kind !== 'create' || !change.inOrder, 'a transaction must not create an in-order key')
     nested.write(writer, change)
   }
 }

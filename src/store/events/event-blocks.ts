@@ -67,7 +67,7 @@ export class EventWindow {
   addExisting(first: number, last: number, bytes: number): void {
     assert(
       first <= last && (this.#lastIndexes.length === 0 || this.#lastIndexes.last() < first),
-      'event rows follow each other',
+      'event rows follow each other in index order, without overlap',
     )
     this.#lastIndexes.push(last)
     this.#sizes.push(bytes)

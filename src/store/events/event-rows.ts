@@ -107,7 +107,10 @@ function readCount(reader: ByteReader): number {
 
 function encodeEvent(writer: ByteWriter, event: Event): void {
   const { node, prevNode } = event
-  assert(!event.refresh && node.modifiedIndex === event.index, 'an event that is kept shows its own index')
+  assert(
+    !event.refresh && node.modifiedIndex === event.index,
+    'a stored event must not be a refresh, and its index must equal node.modifiedIndex',
+  )
   writer.u8(ACTIONS.indexOf(event.action) | (event.metadata === undefined ? 0 : HAS_METADATA))
   writer.u8(
     nodeFlags(node, DIR, VALUE, TTL) |

@@ -87,7 +87,10 @@ export class EventHistory {
 
   /** Records that events before `index` are only on disk. */
   beginMemoryAt(index: number): void {
-    assert(this.memoryLength === 0 && index > this.#clearedTo, 'the window in memory begins before it is filled')
+    assert(
+      this.memoryLength === 0 && index > this.#clearedTo,
+      'beginMemoryAt needs an empty in-memory history and an index after the cleared events',
+    )
     this.#memoryFrom = index
   }
 

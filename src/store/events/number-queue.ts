@@ -29,13 +29,13 @@ export class NumberQueue {
 
   /** The oldest. The queue must not be empty. */
   first(): number {
-    assert(this.#length > 0, 'the queue has a first number')
+    assert(this.#length > 0, 'the queue must not be empty when its first number is accessed')
     return this.#ring[this.#head] as number
   }
 
   /** The newest. The queue must not be empty. */
   last(): number {
-    assert(this.#length > 0, 'the queue has a last number')
+    assert(this.#length > 0, 'the queue must not be empty when its last number is accessed')
     return this.#ring[(this.#head + this.#length - 1) & (this.#ring.length - 1)] as number
   }
 

@@ -13,6 +13,7 @@ import type { RowBlock } from './row-block.ts'
 import { createdIndexOfPermanentFile, modifiedIndexOfRow, Section } from './rows.ts'
 
 export interface PackingBounds {
+  /** The maximum number of files (keys with a value) that stay undecoded at startup. */
   readonly filesMax: number
   readonly bytesMax: number
 }

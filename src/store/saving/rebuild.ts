@@ -62,7 +62,7 @@ export class Rebuilder {
     if (key[0] === Section.nodes) return this.addNode(decodeNode(pathOfKey(key), value))
     if (key[0] === Section.events) this.#addEvents(key, value)
     else if (key[0] === Section.stateMeta) this.#stateMeta = decodeStateMetadata(value)
-    else assert.fail('a row of a state is an event, node or marks row')
+    else assert.fail('a saved row must hold events, a node or the state metadata')
     return true
   }
 
@@ -101,7 +101,7 @@ export class Rebuilder {
   ): StateMachine {
     assert(
       stateMeta !== undefined || this.#tree.checksum.count + this.#eventRuns.length === 0,
-      'a state that has rows has marks',
+      'a saved state with nodes or events must have a metadata row',
     )
     const state = { tree: this.#tree, eventWindow: this.#eventWindow, stateMeta: stateMeta ?? emptyStateMetadata() }
     this.#tree.advanceIndexTo(state.stateMeta.storeIndex)
@@ -110,7 +110,7 @@ export class Rebuilder {
 
   #addEvents(key: Buffer, value: Buffer): void {
     const runs = decodeEventRuns(value)
-    assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
+    assert(runs[0]?.[0] === indexOfEventKey(key), 'the key of an event row must hold the index of its first event')
     // These events are too old for watchers, and are kept only for the change history that users browse.
     if ((runs.at(-1) as EventRun)[1] <= (this.#stateMeta?.clearedTo ?? 0)) return
     this.addStoredEvents(runs, value.length)

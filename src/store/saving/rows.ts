@@ -130,7 +130,7 @@ export function createdIndexOfPermanentFile(bytes: Buffer, from: number, to: num
 
 function readNode(path: string, reader: ByteReader): Node {
   const flags = reader.u8()
-  assert(flags <= (NODE_DIR | NODE_TTL | NODE_CHANGED), 'flags of a node are known')
+  assert(flags <= (NODE_DIR | NODE_TTL | NODE_CHANGED), 'a node row must have no unknown flags')
   const createdIndex = reader.f64()
   const modifiedIndex = (flags & NODE_CHANGED) === 0 ? createdIndex : reader.f64()
   const hasTtl = (flags & NODE_TTL) !== 0

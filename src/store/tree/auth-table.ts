@@ -98,7 +98,10 @@ export function putAuth(tree: Keyspace, command: AuthCommand | AccessCommand): b
 }
 
 function write(tree: Keyspace, key: string, value: string | undefined, index: number): void {
-  assert(/^(?:enabled|changed|(?:users|roles|tokens)\/[^/]+)$/.test(key), 'an auth command writes records and the flag')
+  assert(
+    /^(?:enabled|changed|(?:users|roles|tokens)\/[^/]+)$/.test(key),
+    'an auth command may write only auth records and the flag that enables auth',
+  )
   const path = authPath(key)
   const cursor = tree.walk(path)
   if (value !== undefined) {

@@ -74,7 +74,7 @@ export class ExpiryHeap {
     if (slot === -1) return
     if (this.#heap[slot] === node) return this.#removeItem(node)
     const bucket = this.#buckets.get(secondOf(node))
-    assert(bucket?.nodes[slot] === node, 'a node in the expiry heap is where it says')
+    assert(bucket?.nodes[slot] === node, 'the dueSlot of a node must match its position in the expiry heap or bucket')
     const last = bucket.nodes.pop() as Node
     if (last !== node) bucket.nodes[slot] = last
     last.dueSlot = slot

@@ -165,7 +165,7 @@ export class Keyspace {
    * @param isRefresh The node has the same value as the one that it replaces.
    */
   put(cursor: TreeCursor, path: string, node: Node, index: number, isRefresh = false): void {
-    assert(cursor.blockingFile === undefined, 'nothing hangs below a file')
+    assert(cursor.blockingFile === undefined, 'a node cannot be put below a file')
     const old = cursor.node
     if (old === undefined) {
       const directory = this.#makeDirectories(cursor, path, index)
@@ -194,7 +194,10 @@ export class Keyspace {
   /** Removes the node at the cursor, with all its contents. */
   remove(cursor: TreeCursor): Node {
     const node = cursor.node
-    assert(node !== undefined && node !== this.#root && node !== this.#reserved, 'what is taken away exists')
+    assert(
+      node !== undefined && node !== this.#root && node !== this.#reserved,
+      'the node to remove must exist and must not be a root',
+    )
     cursor.directory.children?.delete(cursor.name)
     cursor.node = undefined
     this.#onRemoved(node)

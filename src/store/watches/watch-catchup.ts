@@ -171,7 +171,7 @@ export class WatchCatchUp {
   }
 
   async #read(fromIndex: number): Promise<readonly Event[] | LostEvents> {
-    assert(this.#reader !== undefined, 'only a reader makes a watcher look back past memory')
+    assert(this.#reader !== undefined, 'catching up on events that are not in memory needs a disk reader')
     if (this.#reading === READERS_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve))
     else this.#reading += 1
     try {

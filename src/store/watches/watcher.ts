@@ -65,7 +65,9 @@ export interface WatchTrieNode {
   readonly parent: WatchTrieNode | undefined
   readonly name: string
   children: Map<string, WatchTrieNode> | undefined
+  /** The non-recursive watchers of this path. */
   exact: Set<LiveWatcher> | undefined
+  /** The watchers of this path and of all keys below it. */
   recursive: Set<LiveWatcher> | undefined
 }
 

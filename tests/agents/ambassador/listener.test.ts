@@ -213,7 +213,7 @@ describe('failover between instances', () => {
     await eventually('a failure', () => ([...listener.pool.backends][0]?.failureCount ?? 0) > 0)
     await new Promise<void>((done) => a.server.listen(port, '127.0.0.1', done))
     expect(await answer).toBe('a heard hi')
-    expect([...listener.pool.backends][0]).toMatchObject({ consecutiveFailures: 0, taken: 1 })
+    expect([...listener.pool.backends][0]).toMatchObject({ consecutiveFailures: 0, acceptedCount: 1 })
   })
 })
 

@@ -11,11 +11,15 @@ const check = async (client, path) =>
   checkRevertPath(client, path, await newestChange(client, path), (sentence) => expect.fail(`warns: ${sentence}`))
 
 test.for([
-  ['a wider transaction', (client) => put(client, 'db: {host: c}\nx: 2'), OUTSIDE],
-  ['a type elsewhere', (client) => put(client, 'db: {host: c}\nx: "1"'), OUTSIDE],
-  ['a removal above', (client) => client.delete('/app', { recursive: true }), OUTSIDE],
-  ['a new TTL', (client) => client.set('/app/db/port', '2', { ttl: 60 }), '/app/db/port got a TTL'],
-  ['a new type', (client) => put(client, 'db: {port: "1"}'), '/app/db/port got another type'],
+  ['a transaction that also changed other paths', (client) => put(client, 'db: {host: c}\nx: 2'), OUTSIDE],
+  [
+    'a transaction that also changed the type of another key',
+    (client) => put(client, 'db: {host: c}\nx: "1"'),
+    OUTSIDE,
+  ],
+  ['the removal of a parent directory', (client) => client.delete('/app', { recursive: true }), OUTSIDE],
+  ['a TTL change', (client) => client.set('/app/db/port', '2', { ttl: 60 }), '/app/db/port got a TTL'],
+  ['a type change', (client) => put(client, 'db: {port: "1"}'), '/app/db/port got another type'],
 ])('reverting by path after %s warns the user or requires an index', async ([, change, reason]) => {
   const { client } = await startChanges()
   await put(client, 'db: {host: a, port: 1}\nx: 1')

@@ -18,7 +18,7 @@ function treeOf(records: Readonly<Record<string, object | string>>) {
 
 /** `host:weight` of each, in order; undefined: no such name. */
 function foundIn(tree, name: string): string | undefined {
-  const found = findSkydns(tree.top, `${name}skydns.local`.split('.'), 5)
+  const found = findSkydns(tree.root, `${name}skydns.local`.split('.'), 5)
   return found?.endpoints
     .map(({ host, weight }) => `${host}:${weight}`)
     .toSorted()

@@ -80,8 +80,8 @@ test('an outage shows in the status and causes no requests other than the batche
 })
 
 test.for([
-  ['does not know the request', NOT_FOUND],
-  ['never answers it', TIMEOUT],
+  ['does not support the batch request', NOT_FOUND],
+  ['never responds to the batch request', TIMEOUT],
 ])('refreshes each key separately while the store %s', async ([, refusal]) => {
   const { store, during, states } = await start(2, { refusal })
   expect((await during(20, 'refresh')).filter((call) => call.startsWith('refresh'))).toHaveLength(4)

@@ -87,9 +87,9 @@ const RIGHT = {
 test.each([
   ['null', null],
   ['an empty object', {}],
-  ['a variable that is null', { ...RIGHT, Config: { Env: [null] } }],
+  ['a null environment variable', { ...RIGHT, Config: { Env: [null] } }],
   ['a label that is a number', { ...RIGHT, Config: { Labels: { SERVICE_NAME: 5 } } }],
-  ['no words on whether it runs', { ...RIGHT, State: {} }],
+  ['no State.Running field', { ...RIGHT, State: {} }],
 ])("an invalid inspect response (%s) keeps the container's state, is logged once, and is retried", async (_, said) => {
   const { fake, store, odd, oddPath, warnings, has, goesOn } = await rig()
   fake.texts.set(oddPath, JSON.stringify(said))

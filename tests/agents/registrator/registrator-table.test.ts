@@ -84,54 +84,83 @@ async function keysFor(said: Said, { registry = 'etcd://h:2379/services', ...rul
 const WEB = '10.0.0.5:32768'
 
 const NAMES: readonly Row[] = [
-  ['the image names the service', { image: 'redis' }, { '/services/redis/h1:web:80': WEB }],
-  ['without its owner', {}, { '/services/nginx/h1:web:80': WEB }],
-  ['or registry, tag and digest', { image: 'r.io:5000/a/b:1@sha256:12' }, { '/services/b/h1:web:80': WEB }],
-  ['an image by its digest alone', { image: 'a/b@sha256:12' }, { '/services/b@sha256/h1:web:80': WEB }],
-  ['an image that has lost its name', { image: 'sha256:12ab' }, { '/services/sha256/h1:web:80': WEB }],
-  ['a variable names it', { env: ['SERVICE_NAME=db'] }, { '/services/db/h1:web:80': WEB }],
-  ['a label names it', { labels: { SERVICE_NAME: 'db' } }, { '/services/db/h1:web:80': WEB }],
-  ['in capitals', { env: ['SERVICE_NAME=cAdvisor'] }, { '/services/cAdvisor/h1:web:80': WEB }],
-  ['with a slash', { env: ['SERVICE_NAME=production/api'] }, { '/services/production/api/h1:web:80': WEB }],
-  ['with more of them', { env: ['SERVICE_NAME=/isc//varnish/'] }, { '/services/isc/varnish/h1:web:80': WEB }],
-  ['with a blank', { env: ['SERVICE_NAME=my app'] }, { '/services/my app/h1:web:80': WEB }],
-  ['with an equals sign', { env: ['SERVICE_NAME=a=b'] }, { '/services/a=b/h1:web:80': WEB }],
-  ['hidden from listings', { env: ['SERVICE_NAME=_in'] }, { '/services/_in/h1:web:80': WEB }],
-  ['a key in small letters behind SERVICE_', { env: ['SERVICE_name=db'] }, { '/services/db/h1:web:80': WEB }],
-  ['but not before', { env: ['service_NAME=db'] }, { '/services/nginx/h1:web:80': WEB }],
+  ['the service name defaults to the image name', { image: 'redis' }, { '/services/redis/h1:web:80': WEB }],
+  ['the image owner is left out of the service name', {}, { '/services/nginx/h1:web:80': WEB }],
   [
-    'a label wins over a variable',
+    'the image registry, tag and digest are left out of the service name',
+    { image: 'r.io:5000/a/b:1@sha256:12' },
+    { '/services/b/h1:web:80': WEB },
+  ],
+  ['an image referenced by digest, without a tag', { image: 'a/b@sha256:12' }, { '/services/b@sha256/h1:web:80': WEB }],
+  ['an image referenced only by its id', { image: 'sha256:12ab' }, { '/services/sha256/h1:web:80': WEB }],
+  ['the SERVICE_NAME variable sets the service name', { env: ['SERVICE_NAME=db'] }, { '/services/db/h1:web:80': WEB }],
+  [
+    'the SERVICE_NAME label sets the service name',
+    { labels: { SERVICE_NAME: 'db' } },
+    { '/services/db/h1:web:80': WEB },
+  ],
+  [
+    'a service name with uppercase letters',
+    { env: ['SERVICE_NAME=cAdvisor'] },
+    { '/services/cAdvisor/h1:web:80': WEB },
+  ],
+  [
+    'a service name with a slash',
+    { env: ['SERVICE_NAME=production/api'] },
+    { '/services/production/api/h1:web:80': WEB },
+  ],
+  [
+    'a service name with leading, repeated and trailing slashes',
+    { env: ['SERVICE_NAME=/isc//varnish/'] },
+    { '/services/isc/varnish/h1:web:80': WEB },
+  ],
+  ['a service name with a space', { env: ['SERVICE_NAME=my app'] }, { '/services/my app/h1:web:80': WEB }],
+  ['a service name with an equals sign', { env: ['SERVICE_NAME=a=b'] }, { '/services/a=b/h1:web:80': WEB }],
+  [
+    'a service name with a leading underscore, which hides it from listings',
+    { env: ['SERVICE_NAME=_in'] },
+    { '/services/_in/h1:web:80': WEB },
+  ],
+  ['the part after SERVICE_ may be lowercase', { env: ['SERVICE_name=db'] }, { '/services/db/h1:web:80': WEB }],
+  ['a lowercase service_ prefix is ignored', { env: ['service_NAME=db'] }, { '/services/nginx/h1:web:80': WEB }],
+  [
+    'a label overrides an environment variable',
     { env: ['SERVICE_NAME=shop'], labels: { SERVICE_NAME: 'shop-canary' } },
     { '/services/shop-canary/h1:web:80': WEB },
   ],
   [
-    'also an empty one',
+    'an empty label also overrides an environment variable',
     { env: ['SERVICE_NAME=shop'], labels: { SERVICE_NAME: '' } },
     { '/services/nginx/h1:web:80': WEB },
   ],
   [
-    'what is said of a port wins over both',
+    'a per-port variable overrides a container-wide label',
     { env: ['SERVICE_80_NAME=port'], labels: { SERVICE_NAME: 'all' } },
     { '/services/port/h1:web:80': WEB },
   ],
-  ['a port as it is written', { env: ['SERVICE_080_NAME=port'] }, { '/services/nginx/h1:web:80': WEB }],
-  ['-explicit leaves out who has no name', {}, {}, { explicit: true }],
-  ['and takes who has one', { env: ['SERVICE_80_NAME=a'] }, { '/services/a/h1:web:80': WEB }, { explicit: true }],
+  ['SERVICE_080_NAME does not match port 80', { env: ['SERVICE_080_NAME=port'] }, { '/services/nginx/h1:web:80': WEB }],
+  ['-explicit skips a service without an explicit name', {}, {}, { explicit: true }],
+  [
+    '-explicit registers a service with an explicit name',
+    { env: ['SERVICE_80_NAME=a'] },
+    { '/services/a/h1:web:80': WEB },
+    { explicit: true },
+  ],
 ]
 
 const PORTS: readonly Row[] = [
   [
-    'of several ports each has its number behind the name',
+    'with several ports, the port number is appended to the service name',
     { ports: ['4443:443', '8000:80'] },
     { '/services/nginx-443/h1:web:443': '10.0.0.5:4443', '/services/nginx-80/h1:web:80': '10.0.0.5:8000' },
   ],
   [
-    'also behind a name that is given',
+    'with several ports, the port number is also appended to SERVICE_NAME',
     { ports: ['4443:443', '8000:80'], env: ['SERVICE_NAME=www'] },
     { '/services/www-443/h1:web:443': '10.0.0.5:4443', '/services/www-80/h1:web:80': '10.0.0.5:8000' },
   ],
   [
-    'but not where the port has a name or an id of its own',
+    'a per-port name or id is used without a port suffix',
     {
       ports: ['4443:443', '8000:80'],
       env: ['SERVICE_443_NAME=https', 'SERVICE_443_ID=https.12345', 'SERVICE_80_NAME=http', 'SERVICE_TAGS=www'],
@@ -139,37 +168,45 @@ const PORTS: readonly Row[] = [
     { '/services/https/https.12345': '10.0.0.5:4443', '/services/http/h1:web:80': '10.0.0.5:8000' },
   ],
   [
-    'an empty name for a port is that of the image',
+    'an empty per-port name falls back to the image name',
     { ports: ['4443:443', '8000:80'], env: ['SERVICE_80_NAME='] },
     { '/services/nginx-443/h1:web:443': '10.0.0.5:4443', '/services/nginx/h1:web:80': '10.0.0.5:8000' },
   ],
-  ['a port that is not published is none', { ports: ['80'] }, {}],
-  ['and does not count among several', { ports: ['443', '32768:80'] }, { '/services/nginx/h1:web:80': WEB }],
+  ['an unpublished port is not registered', { ports: ['80'] }, {}],
   [
-    'with -internal it does',
+    'an unpublished port does not cause a port suffix',
+    { ports: ['443', '32768:80'] },
+    { '/services/nginx/h1:web:80': WEB },
+  ],
+  [
+    'with -internal, an unpublished port is registered and causes a port suffix',
     { ports: ['443', '32768:80'] },
     { '/services/nginx-443/h1:web:443': '172.17.0.2:443', '/services/nginx-80/h1:web:80': '172.17.0.2:80' },
     { internal: true },
   ],
-  ['UDP is told in the id', { ports: ['53:53/udp'] }, { '/services/nginx/h1:web:53:udp': '10.0.0.5:53' }],
+  ['the id of a UDP port ends in :udp', { ports: ['53:53/udp'] }, { '/services/nginx/h1:web:53:udp': '10.0.0.5:53' }],
   [
-    'TCP and UDP at one port are two',
+    'TCP and UDP on the same port are two instances',
     { ports: ['53:53/udp', '53:53'] },
     { '/services/nginx-53/h1:web:53': '10.0.0.5:53', '/services/nginx-53/h1:web:53:udp': '10.0.0.5:53' },
   ],
-  ['an id is taken as it is', { env: ['SERVICE_ID=Web 1'] }, { '/services/nginx/Web 1': WEB }],
-  ['also one with a slash', { env: ['SERVICE_ID=a/1'] }, { '/services/nginx/a/1': WEB }],
-  ['names of Compose', { name: 'shop_web_1' }, { '/services/nginx/h1:shop_web_1:80': WEB }],
-  ['SERVICE_IGNORE takes a container out', { env: ['SERVICE_IGNORE=true'] }, {}],
-  ['whatever it says', { env: ['SERVICE_IGNORE=false'] }, {}],
-  ['unless it is empty', { env: ['SERVICE_IGNORE='] }, { '/services/nginx/h1:web:80': WEB }],
+  ['SERVICE_ID is used verbatim', { env: ['SERVICE_ID=Web 1'] }, { '/services/nginx/Web 1': WEB }],
+  ['a SERVICE_ID with a slash is used verbatim', { env: ['SERVICE_ID=a/1'] }, { '/services/nginx/a/1': WEB }],
+  ['a container name generated by Docker Compose', { name: 'shop_web_1' }, { '/services/nginx/h1:shop_web_1:80': WEB }],
+  ['SERVICE_IGNORE excludes a container', { env: ['SERVICE_IGNORE=true'] }, {}],
+  ['SERVICE_IGNORE=false also excludes a container', { env: ['SERVICE_IGNORE=false'] }, {}],
   [
-    'or one port, which still counts among several',
+    'an empty SERVICE_IGNORE does not exclude a container',
+    { env: ['SERVICE_IGNORE='] },
+    { '/services/nginx/h1:web:80': WEB },
+  ],
+  [
+    'an ignored port is excluded, but still causes a port suffix',
     { ports: ['4443:443', '32768:80'], env: ['SERVICE_443_IGNORE=1'] },
     { '/services/nginx-80/h1:web:80': WEB },
   ],
-  ['one that has ended is not there', { state: { Running: false, ExitCode: 1 } }, {}],
-  ['nor is one between two starts', { state: { Restarting: true } }, {}],
+  ['an exited container is not registered', { state: { Running: false, ExitCode: 1 } }, {}],
+  ['a restarting container is not registered', { state: { Restarting: true } }, {}],
 ]
 
 const OWN = { '/services/nginx/h1:web:80': '192.168.7.2:80' }
@@ -181,14 +218,19 @@ const ADDRESSES: readonly Row[] = [
     { '/services/nginx/h1:web:80': '10.1.1.1:8000' },
   ],
   [
-    'of several bindings the first',
+    'the first of several port bindings is used',
     { ports: ['8000:80', '9000:80'] },
     { '/services/nginx/h1:web:80': '10.0.0.5:8000' },
   ],
-  ['-ip wins', { ports: ['127.0.0.1:8000:80'] }, { '/services/nginx/h1:web:80': '9.9.9.9:8000' }, { ip: '9.9.9.9' }],
+  [
+    '-ip overrides the bound address',
+    { ports: ['127.0.0.1:8000:80'] },
+    { '/services/nginx/h1:web:80': '9.9.9.9:8000' },
+    { ip: '9.9.9.9' },
+  ],
   ['-ip with IPv6', {}, { '/services/nginx/h1:web:80': '[fd00::5]:32768' }, { ip: 'fd00::5' }],
   [
-    'bound to IPv6 alone',
+    'a port that is bound only to IPv6',
     { ports: ['[::]:8000:80'] },
     { '/services/nginx/h1:web:80': '[fd00::5]:8000' },
     { ownIpv6Address: 'fd00::5' },
@@ -216,13 +258,13 @@ const ADDRESSES: readonly Row[] = [
     OWN,
   ],
   [
-    'a network of its own with -internal',
+    'a user-defined network with -internal',
     { mode: 'shop', address: '', networks: { shop: { IPAddress: '192.168.7.2' } } },
     OWN,
     { internal: true },
   ],
   [
-    "a swarm's service: its network before those that carry what is published",
+    'a Swarm service uses its own network rather than ingress or docker_gwbridge',
     {
       ...{ address: '', ports: ['80'] },
       networks: {
@@ -234,23 +276,28 @@ const ADDRESSES: readonly Row[] = [
     OWN,
     { internal: true },
   ],
-  ['which publishes for all machines, and no port of a container', { address: '', ports: ['80'] }, {}],
+  ['a Swarm service without a published container port is not registered', { address: '', ports: ['80'] }, {}],
   [
-    'a network with IPv6 alone',
+    'an IPv6-only network',
     { mode: 'six', address: '', networks: { six: { IPAddress: '', GlobalIPv6Address: 'fd00:7::2' } } },
     { '/services/nginx/h1:web:80': '[fd00:7::2]:80' },
     { internal: true },
   ],
   ['no network', { mode: 'none', isBridged: false, address: '', ports: ['80'] }, {}, { internal: true }],
   [
-    '-useIpFromLabel, without the mask',
+    '-useIpFromLabel strips the netmask',
     { labels: { ip: '10.7.0.1/24' } },
     { '/services/nginx/h1:web:80': '10.7.0.1:32768' },
     { ipLabel: 'ip' },
   ],
-  ['and without the label', {}, { '/services/nginx/h1:web:80': WEB }, { ipLabel: 'ip' }],
   [
-    'with a port in the label',
+    '-useIpFromLabel falls back to the host address if the label is missing',
+    {},
+    { '/services/nginx/h1:web:80': WEB },
+    { ipLabel: 'ip' },
+  ],
+  [
+    '-useIpFromLabel with a port in the label',
     { labels: { ip: '10.7.0.1:81' } },
     { '/services/nginx/h1:web:80': '10.7.0.1:81' },
     { ipLabel: 'ip' },
@@ -259,15 +306,15 @@ const ADDRESSES: readonly Row[] = [
 
 const REGISTRIES: readonly Row[] = [
   ['etcd:// without a path', {}, { '/nginx/h1:web:80': WEB }, { registry: 'etcd://h:2379' }],
-  ['etcd:// with a deep one', {}, { '/a/b/nginx/h1:web:80': WEB }, { registry: 'etcd://h:2379/a/b/' }],
+  ['etcd:// with a nested path', {}, { '/a/b/nginx/h1:web:80': WEB }, { registry: 'etcd://h:2379/a/b/' }],
   [
-    'skydns2://, whose ids users choose',
+    'skydns2:// with SERVICE_ID',
     { image: 'redis', env: ['SERVICE_ID=redis-1'] },
     { '/skydns/local/cluster/redis/redis-1': '{"host":"10.0.0.5","port":32768}' },
     { registry: 'skydns2://h:2379/cluster.local' },
   ],
   [
-    'or not',
+    'skydns2:// with a generated id',
     { env: ['SERVICE_NAME=Shop'] },
     { '/skydns/local/cluster/Shop/h1:web:80': '{"host":"10.0.0.5","port":32768}' },
     { registry: 'skydns2://h:2379/cluster.local' },
@@ -275,25 +322,34 @@ const REGISTRIES: readonly Row[] = [
 ]
 
 const HEALTH: readonly Row[] = [
-  ['an image with a HEALTHCHECK that has just begun', { health: 'starting' }, {}],
-  ['unless told otherwise', { health: 'starting' }, { '/services/nginx/h1:web:80': WEB }, { initialStatus: 'passing' }],
+  ['a container whose HEALTHCHECK is still starting is not registered', { health: 'starting' }, {}],
   [
-    'by the container, too',
+    'a starting container is registered if the initial status is passing',
+    { health: 'starting' },
+    { '/services/nginx/h1:web:80': WEB },
+    { initialStatus: 'passing' },
+  ],
+  [
+    'a starting container is registered if its label sets the initial status to passing',
     { health: 'starting', labels: { SERVICE_CHECK_INITIAL_STATUS: 'passing' } },
     { '/services/nginx/h1:web:80': WEB },
   ],
-  ['one that is well', { health: 'healthy' }, { '/services/nginx/h1:web:80': WEB }],
-  ['a check that nobody can read', { env: ['SERVICE_CHECK_HTTP=http://['] }, {}],
-  ['a command that is not allowed', { env: ['SERVICE_CHECK_CMD=true'] }, {}],
+  ['a healthy container is registered', { health: 'healthy' }, { '/services/nginx/h1:web:80': WEB }],
+  ['a container with a malformed check is not registered', { env: ['SERVICE_CHECK_HTTP=http://['] }, {}],
+  ['a container with a disallowed command check is not registered', { env: ['SERVICE_CHECK_CMD=true'] }, {}],
   [
-    'unless that counts as passing',
+    'a container with a disallowed command check is registered if the initial status is passing',
     { env: ['SERVICE_CHECK_CMD=true'] },
     { '/services/nginx/h1:web:80': WEB },
     { initialStatus: 'passing' },
   ],
-  ['a check that is turned off', { env: ['SERVICE_CHECK_TCP=false'] }, { '/services/nginx/h1:web:80': WEB }],
-  // The old one never looked.
-  ['one that is not', { health: 'unhealthy' }, {}],
+  [
+    'a container with a disabled check is registered',
+    { env: ['SERVICE_CHECK_TCP=false'] },
+    { '/services/nginx/h1:web:80': WEB },
+  ],
+  // The original registrator ignored the health status.
+  ['an unhealthy container is not registered', { health: 'unhealthy' }, {}],
 ]
 
 describe.each([
@@ -304,7 +360,7 @@ describe.each([
   ['health', HEALTH],
 ])('compatibility with the original registrator: %s', (_, rows) => {
   test.each(rows.map(([what, said, keys, words]) => ({ what, said, keys, words })))(
-    'writes the expected keys for the case $what',
+    'writes the expected keys for this case: $what',
     async ({ said, keys, words }) => expect(await keysFor(said, words)).toEqual(keys),
   )
 })

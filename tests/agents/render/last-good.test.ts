@@ -16,10 +16,10 @@ const gone = (index, more) => ({ index, missing: true, values: new Map(), ...mor
 
 test.each([
   ['were deleted', [gone(51)], false],
-  ['are missing from a younger store', [gone(3)], true],
-  ['are still missing when its index has passed ours', [gone(3), gone(99)], true],
+  ['are missing from a store with a lower index', [gone(3)], true],
+  ['are still missing after the store has passed the last seen index', [gone(3), gone(99)], true],
   ['vanished without an event', [gone(99, { isReread: true })], true],
-  ['were lost, and the directory was made anew', [gone(3), gone(4, { missing: false })], false],
+  ['were lost, but whose directory was recreated', [gone(3), gone(4, { missing: false })], false],
 ])('uses the last good keys only if data loss is suspected: keys that %s', (_, snapshots, areKept) => {
   const lastGood = new LastGoodKeys(SILENT_LOG)
   const used = [GOOD, ...snapshots].map((snapshot) => {

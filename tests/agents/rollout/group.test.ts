@@ -73,8 +73,8 @@ test('the error that causes a version to be refused is logged, but not written t
 })
 
 test.for([
-  ['that something else runs', undefined],
-  ['that has followed other paths so far', { argv: ['sleep', '600'] }],
+  ['that the agent does not run itself', undefined],
+  ['that previously watched other paths', { argv: ['sleep', '600'] }],
 ])('a program %s does not count as updated until it has received its first version', async ([, program]) => {
   const supervisor = new Supervisor({ program })
   onTestFinished(() => supervisor.stop())

@@ -175,10 +175,10 @@ test.each([
     (lines: string[]) => lines.with(1, '{"path":"/a","value":"x"}'),
     /not those that were written/,
   ],
-  ['something follows', (lines: string[]) => [...lines, '{"path":"/c","value":"x"}'], /follows its last line/],
-  ['a line is no node', (lines: string[]) => lines.with(1, '{"path":"a","value":"x"}'), /line 2 is no node/],
-  ['a line is no object', (lines: string[]) => lines.with(1, '7'), /line 2 is no object/],
-  ['a line is no JSON', (lines: string[]) => lines.with(1, '{'), /line 2 is not JSON/],
+  ['data follows the last line', (lines: string[]) => [...lines, '{"path":"/c","value":"x"}'], /follows its last line/],
+  ['a line is not a valid node', (lines: string[]) => lines.with(1, '{"path":"a","value":"x"}'), /line 2 is no node/],
+  ['a line is not an object', (lines: string[]) => lines.with(1, '7'), /line 2 is no object/],
+  ['a line is not JSON', (lines: string[]) => lines.with(1, '{'), /line 2 is not JSON/],
   ['it is empty', () => [], /it is empty/],
 ])('a damaged file is refused: %s', async (_, damage, reason) => {
   const lines = (await exported(treeOf('/a=1', '/b=2'))).trim().split('\n')

@@ -188,8 +188,8 @@ test('a hidden key that could not be copied is reported even if the target canno
 
 test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
   ['changed', (client, round) => client.set('/k', `new ${round}`)],
-  ['written anew with the same value', (client) => client.set('/k', 'old')],
-  ['made', (client, round) => client.set(`/made/${round}`, 'new')],
+  ['rewritten with the same value', (client) => client.set('/k', 'old')],
+  ['created', (client, round) => client.set(`/made/${round}`, 'new')],
   ['removed', (client) => client.delete('/gone')],
 ])('a key that is %s during verification is not reported as a difference', async (_, change) => {
   const { source, target, said, start } = await startPair()

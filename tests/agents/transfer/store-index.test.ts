@@ -159,7 +159,7 @@ test('resuming an interrupted import resets the history, even if nothing is left
 })
 
 test.each([
-  ['is asked for', true],
+  ['is accepted', true],
   ['is refused', false],
 ])('a failed import counts an index advance only if it was made (the advance %s)', async (_, isMuster) => {
   const source = await startFar(20)

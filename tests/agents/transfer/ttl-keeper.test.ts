@@ -100,7 +100,7 @@ test('a slow lookup does not delay the other keys', async () => {
 test.each([
   ['removed', (keeper: TtlKeeper) => keeper.forget('/k')],
   ['removed with its directory', (keeper: TtlKeeper) => void keeper.forgetBelow('/')],
-  ['set anew', (keeper: TtlKeeper) => keeper.track('/k', 500)],
+  ['set again', (keeper: TtlKeeper) => keeper.track('/k', 500)],
 ])('a key that is %s during its source lookup is not refreshed', async (_how, change) => {
   const keeper = new TtlKeeper()
   keeper.track('/k', 0.1)
@@ -162,10 +162,10 @@ test('TTL checks that start too late are reported', async () => {
 })
 
 test.each([
-  ['by itself', { action: 'delete', node: { key: '/d/k' } }, ['/d/']],
-  ['with its directory, when the copy had fallen due,', { action: 'delete', node: { key: '/d', dir: true } }, []],
-  ['for a permanent value', { action: 'set', node: { key: '/d/k', value: 'kept' } }, ['/d/', '/d/k=kept']],
-] as const)('a key removed %s during a refresh of its copy is not brought back', async (_how, event, left) => {
+  ['deleted', { action: 'delete', node: { key: '/d/k' } }, ['/d/']],
+  ['deleted with its directory, after its copy became due,', { action: 'delete', node: { key: '/d', dir: true } }, []],
+  ['replaced by a permanent value', { action: 'set', node: { key: '/d/k', value: 'kept' } }, ['/d/', '/d/k=kept']],
+] as const)('a key that is %s during a refresh of its copy is not brought back', async (_how, event, left) => {
   const { target, targetTree, show } = await startTransferRig()
   const keeper = new TtlKeeper()
   const table = new NodeTable()

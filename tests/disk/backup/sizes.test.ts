@@ -37,9 +37,9 @@ test.each([
   ['a value', claim(Section.nodes, 1, 49 * MIB), 'impossible size'],
   ['a path', claim(Section.nodes, 5 * MIB, 9), 'impossible size'],
   ['events', claim(Section.events, 8, 105 * MIB), 'impossible size'],
-  ['the key of events', claim(Section.events, MIB, 9), 'impossible size'],
-  ['marks', claim(Section.stateMeta, 0, MIB), 'impossible size'],
-  ['a row of no kind', claim(0x7a, 1, MIB), 'unknown kind'],
+  ['the key of an events row', claim(Section.events, MIB, 9), 'impossible size'],
+  ['state metadata', claim(Section.stateMeta, 0, MIB), 'impossible size'],
+  ['a row of an unknown kind', claim(0x7a, 1, MIB), 'unknown kind'],
 ])('rejects an oversized length for %s before reading the data', async (_, bytes, why) => {
   await expect(receiveSnapshot(once(bytes), NOWHERE)).rejects.toThrow(why)
 })

@@ -62,13 +62,21 @@ test('restores the history window after a restart, including its index gaps', as
 
 test.each<readonly [string, (rows: Rows, earlier: Rows) => unknown, string]>([
   ['a changed value', (rows) => rows.get('n/k')?.fill(0xff, 2, 3), '"n/k" is not what was written'],
-  ["a value under another's key", (rows) => rows.set('n/k', rows.get('n/dir/a') as Buffer), '"n/k" is not what'],
+  ['a value stored under the wrong key', (rows) => rows.set('n/k', rows.get('n/dir/a') as Buffer), '"n/k" is not what'],
   ['a value without a checksum', (rows) => rows.set('n/k', Buffer.from('1')), '"n/k" is not what was written'],
   ['a missing key', (rows) => rows.delete('n/k'), 'it has 2 keys and directories, and had 3'],
   ['a missing directory', (rows) => rows.delete('n/dir'), 'a key without its directory'],
-  ['a deleted key that is back', (rows, old) => rows.set('n/gone', old.get('n/gone') as Buffer), 'it has 4 keys'],
-  ['an old value that is back', (rows, old) => rows.set('n/k', old.get('n/k') as Buffer), 'do not add up'],
-  ['a missing block', (rows) => rows.delete([...rows.keys()].find((key) => key[0] === 'e') ?? ''), 'do not add up'],
+  [
+    'a deleted key that has reappeared',
+    (rows, old) => rows.set('n/gone', old.get('n/gone') as Buffer),
+    'it has 4 keys',
+  ],
+  ['an old value that has reappeared', (rows, old) => rows.set('n/k', old.get('n/k') as Buffer), 'do not add up'],
+  [
+    'a missing block of events',
+    (rows) => rows.delete([...rows.keys()].find((key) => key[0] === 'e') ?? ''),
+    'do not add up',
+  ],
   ['no rows', (rows) => rows.clear(), 'its head is missing'],
 ])('reports a checkpoint with %s as damaged', async (_, change, says) => {
   const { files, rows, earlier } = await saved()

@@ -116,7 +116,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>, RegExp]>([
     /0000\.wal is damaged at byte \d+: a record does not match its checksum; restore it/,
   ],
   [
-    'a damaged snapshot that the log does not make up for',
+    'a damaged snapshot whose entries are no longer in the log',
     async (dataDir) => {
       await changeByte(join(dataDir, NEWEST_SNAPSHOT))
       await rename(join(dataDir, WAL), join(dataDir, 'member/wal/0000000000000001-000000000000007a.wal'))
@@ -133,11 +133,11 @@ test.each<readonly [string, (dataDir: string) => Promise<void>, RegExp]>([
 })
 
 test.each<readonly [string, (dataDir: string) => Promise<void>]>([
-  ['with a changed byte', (dataDir) => changeByte(join(dataDir, NEWEST_SNAPSHOT))],
-  ['cut short', (dataDir) => truncate(join(dataDir, NEWEST_SNAPSHOT), 5000)],
+  ['corrupted in one byte', (dataDir) => changeByte(join(dataDir, NEWEST_SNAPSHOT))],
+  ['truncated', (dataDir) => truncate(join(dataDir, NEWEST_SNAPSHOT), 5000)],
   ['empty', (dataDir) => truncate(join(dataDir, NEWEST_SNAPSHOT), 0)],
   [
-    'damaged like all before it',
+    'damaged along with all older snapshots',
     async (dataDir) => {
       await truncate(join(dataDir, NEWEST_SNAPSHOT), 5000)
       await truncate(join(dataDir, OLDER_SNAPSHOT), 5000)

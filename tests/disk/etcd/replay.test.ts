@@ -48,11 +48,11 @@ describe('replay of membership changes', () => {
     ['adding a second learner', [addLearner(2)], addLearner(3)],
     ['removing an unknown member', [], remove(2)],
     ['removing a member twice', [add(2), remove(2)], remove(2)],
-    ['moving an unknown member', [], update(2, 2)],
-    ['moving a member to a peer URL that is taken', [add(2)], update(2, SELF)],
+    ['updating the peer URL of an unknown member', [], update(2, 2)],
+    ['updating a member to a peer URL that is taken', [add(2)], update(2, SELF)],
     ['promoting an unknown member', [], promote(2)],
-    ['promoting a member that votes', [add(2)], promote(2)],
-    ['promoting a learner that was moved', [addLearner(2), update(2, 3)], promote(2)],
+    ['promoting a voter', [add(2)], promote(2)],
+    ['promoting a learner whose peer URL was updated', [addLearner(2), update(2, 3)], promote(2)],
     ['publishing the name of a removed member', [add(2), remove(2)], request('PUT', '/0/members/2/attributes', '{}')],
   ])('ignores an invalid change: %s', async (_, before, refused) => {
     const expected = shown(await read([...FOUNDING, ...before]))
@@ -61,10 +61,10 @@ describe('replay of membership changes', () => {
 
   test.each<readonly [string, readonly Entry[], number, readonly string[], readonly string[]]>([
     ['added', [addLearner(2)], 3, ['1'], ['2']],
-    ['moved', [addLearner(2), update(2, 3)], 4, ['1'], ['2']],
+    ['given a new peer URL', [addLearner(2), update(2, 3)], 4, ['1'], ['2']],
     ['promoted', [addLearner(2), promote(2)], 4, ['1', '2'], []],
     ['removed', [addLearner(2), remove(2)], 5, ['1'], []],
-    ['followed by another', [addLearner(2), promote(2), addLearner(3)], 5, ['1', '2'], ['3']],
+    ['promoted before a second learner was added', [addLearner(2), promote(2), addLearner(3)], 5, ['1', '2'], ['3']],
   ])(
     "matches etcd's store index, voters and learners for a learner that was %s",
     async (_, entries, index, voters, learners) => {
@@ -132,10 +132,10 @@ describe("log entries of etcd's v3 API", () => {
   })
 
   test.each([
-    ['the list of alarms, which endpoint health asks for', entry(10, message({}))],
+    ['an alarm list request, as sent by etcdctl endpoint health', entry(10, message({}))],
     ['a read', entry(3, key)],
     ['a deletion', entry(5, key)],
-    ['a transaction that reads', entry(6, message({ 2: message({ 1: key }) }))],
+    ['a read-only transaction', entry(6, message({ 2: message({ 1: key }) }))],
     ['a compaction', entry(7, message({ 1: 1 }))],
     ['a lease', entry(8, message({ 1: 60 }))],
     ['a login', entry(1012, key)],

@@ -198,8 +198,8 @@ describe('migration from format 2', () => {
   })
 
   test.each<readonly [string, (directory: string) => Promise<unknown>, RegExp]>([
-    ['a ring that is gone', (directory) => rm(ringOf(directory)), LACKS],
-    ['a ring that was cut', (directory) => truncate(ringOf(directory), BLOCK_BYTES), LACKS],
+    ['a missing ring file', (directory) => rm(ringOf(directory)), LACKS],
+    ['a truncated ring file', (directory) => truncate(ringOf(directory), BLOCK_BYTES), LACKS],
     [
       'a changed bit in the last write',
       (directory) =>
@@ -211,13 +211,13 @@ describe('migration from format 2', () => {
       LACKS,
     ],
     [
-      'a missing write in front of a torn one',
+      'a missing write before a torn write',
       (directory) => changeRing(directory, (ring, count, free) => writeTorn(ring, count + 2, free)),
       LACKS,
     ],
-    ['a missing mark', (directory) => rm(join(directory, 'db', 'SYNCED')), /SYNCED: it is missing or damaged/],
+    ['a missing SYNCED file', (directory) => rm(join(directory, 'db', 'SYNCED')), /SYNCED: it is missing or damaged/],
     [
-      'a row that has changed in a table with good sums',
+      'a changed row in a table with valid checksums',
       (directory) =>
         inLevel(directory, async (db) => {
           const [row] = await db.iterator({ gte: Buffer.from([Section.nodes]), limit: 1 }).all()

@@ -55,16 +55,16 @@ function lookalike(position: number, salt: number, isPlaced: boolean): Buffer {
 }
 
 describe.each([
-  ['the first of the log', 0],
+  ['first in the log', 0],
   ['inside a segment', 4],
-  ['the first of a segment', 6],
+  ['first in a segment', 6],
 ])('a torn record (%s)', (_, synced) => {
   const position = (synced % 3) * RECORD_BYTES
   const salt = 0x51a70000 + Math.floor(synced / 3)
   test.each([
     ['a plain value', Buffer.alloc(1100, 'v')],
-    ['a value with records that lack only the right salt', lookalike(position, salt + 1, true)],
-    ['a value with records of the same segment', lookalike(position, salt, false)],
+    ['a value containing records that are valid except for the salt', lookalike(position, salt + 1, true)],
+    ['a value containing records from the same segment', lookalike(position, salt, false)],
   ])('is dropped, and later appends succeed, when it holds %s', async (_, value) => {
     const whole = await written(synced)
     const last = entryOf(synced + 1, 1, value)
@@ -131,7 +131,7 @@ test('ignores garbage after the last record', async () => {
 })
 
 describe.each([
-  ['is gone', (files: MemoryFiles, path: string) => files.files.delete(path)],
+  ['is missing', (files: MemoryFiles, path: string) => files.files.delete(path)],
   ['is empty', (files: MemoryFiles, path: string) => files.files.set(path, Buffer.alloc(0))],
   [
     'lacks its last record',

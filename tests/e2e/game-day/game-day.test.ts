@@ -12,8 +12,12 @@ import { Site } from './site.ts'
 const day = test.runIf(isInstalled('traefik') && process.getuid?.() === 0)
 const once = (faults) => Object.keys(faults).map((name) => [name])
 
-day('a game day on a cluster from muster init takes no healthy service offline', { timeout: 900_000 }, () =>
+day('injected faults take no healthy service offline in a cluster created by muster init', { timeout: 900_000 }, () =>
   play(new InitSite(), once({ ...BY_INIT, ...CONDITIONS, ...EVENTS })),
 )
 
-day('nor do a new password and client certificate', { timeout: 900_000 }, () => play(new Site(), once(BY_HAND)))
+day(
+  'changing the password and client certificate takes no healthy service offline in a manually configured cluster',
+  { timeout: 900_000 },
+  () => play(new Site(), once(BY_HAND)),
+)

@@ -140,40 +140,37 @@ asRoot.for([
   },
 )
 
-asRoot(
-  'a slow follower fills neither its own disk nor that of its leader while large values are overwritten',
-  async () => {
-    const { cluster, members, start, set } = await onDisks(64)
-    await start()
-    const leader = await cluster.leader()
-    const [slow, other] = await cluster.followers()
-    const overwrite = (member: MemberProcess, key: string) =>
-      eventually('a write', async () => (await set(member, key, noise(1_000_000))).status < 300)
-    const keys = Array.from({ length: 10 }, (_, at) => `/large/${at}`)
-    for (const key of keys) await overwrite(leader, key)
+asRoot("a slow follower does not fill its own disk or the leader's while large values are overwritten", async () => {
+  const { cluster, members, start, set } = await onDisks(64)
+  await start()
+  const leader = await cluster.leader()
+  const [slow, other] = await cluster.followers()
+  const overwrite = (member: MemberProcess, key: string) =>
+    eventually('a write', async () => (await set(member, key, noise(1_000_000))).status < 300)
+  const keys = Array.from({ length: 10 }, (_, at) => `/large/${at}`)
+  for (const key of keys) await overwrite(leader, key)
 
-    let isStopped = false
-    const halving = setInterval(() => {
-      isStopped = !isStopped
-      slow.child.kill(isStopped ? 'SIGSTOP' : 'SIGCONT')
-    }, 35)
-    onTestFinished(() => clearInterval(halving))
-    await Promise.all(
-      keys.map(async (key, at) => {
-        for (let round = 0; round < sized(15, 60); round++) await overwrite(at % 2 === 0 ? leader : other, key)
-      }),
-    )
-    clearInterval(halving)
-    slow.child.kill('SIGCONT')
+  let isStopped = false
+  const halving = setInterval(() => {
+    isStopped = !isStopped
+    slow.child.kill(isStopped ? 'SIGSTOP' : 'SIGCONT')
+  }, 35)
+  onTestFinished(() => clearInterval(halving))
+  await Promise.all(
+    keys.map(async (key, at) => {
+      for (let round = 0; round < sized(15, 60); round++) await overwrite(at % 2 === 0 ? leader : other, key)
+    }),
+  )
+  clearInterval(halving)
+  slow.child.kill('SIGCONT')
 
-    await cluster.untilEqual(120_000)
-    expect(cluster.running).toHaveLength(3)
-    expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
-  },
-)
+  await cluster.untilEqual(120_000)
+  expect(cluster.running).toHaveLength(3)
+  expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
+})
 
 asRoot(
-  'a follower without room for a snapshot says so, does not fill its disk, and catches up once it has room',
+  'a follower without disk space for a snapshot reports it, does not fill its disk, and catches up once space is freed',
   async () => {
     const { members, start, set, moveOn } = await onDisks(128)
     const [a, , c] = members
@@ -209,7 +206,7 @@ asRoot.for(['a staged snapshot', 'a table that was being merged'])(
   },
 )
 
-asRoot('a migration that runs out of room leaves no copy behind', async () => {
+asRoot('a migration that runs out of disk space leaves no partial copy behind', async () => {
   const { members, again } = await onDisks(64)
   const member = again(members[0], { initialCluster: undefined })
   const { dataDir } = member.spec

@@ -62,13 +62,13 @@ test('a cluster grown from one member cannot bootstrap twice, and a restore keep
 })
 
 test.for([
-  ['with users, by a restore', 'muster service add shop', true],
+  ['it has users and is restored from a backup', 'muster service add shop', true],
   [
-    'whose guests kept their rights, by a restore',
+    'it kept guest access and is restored from a backup',
     'muster user add root:pw; muster auth enable --keep-guest-access',
     true,
   ],
-  ['with users, on its own data', 'muster service add shop', false],
+  ['it has users and keeps its data directory', 'muster service add shop', false],
 ])('guests lose access when an insecure cluster moves to an init folder (%s)', async ([, commands, isRestored]) => {
   const site = await initCluster(['a'])
   const { run, refusal, startMembers, connect } = site

@@ -26,18 +26,21 @@ async function statusOf(headers: readonly string[], method = 'POST', cors?: Cors
 }
 
 test.each([
-  ['over TLS and on this machine, another site', ['Sec-Fetch-Site: cross-site', 'Origin: https://other.test']],
-  ['another port or subdomain', ['Sec-Fetch-Site: same-site', 'Origin: https://db1.test:8080']],
-  ['in the clear, another site', ['Origin: http://other.test']],
-  ['in the clear, another port', ['Origin: http://db1.test:8080']],
-  ['a page without an origin, such as a file', ['Origin: null']],
-  ['another port, behind a proxy that names no port', ['Origin: http://db.test:8080', 'X-Forwarded-Host: db.test']],
-  ['the header of the console, where the browser knows better', [CONSOLE, 'Sec-Fetch-Site: same-site']],
+  ['from another site, over TLS or on localhost', ['Sec-Fetch-Site: cross-site', 'Origin: https://other.test']],
+  ['from another port or subdomain', ['Sec-Fetch-Site: same-site', 'Origin: https://db1.test:8080']],
+  ['from another site, over plain HTTP', ['Origin: http://other.test']],
+  ['from another port, over plain HTTP', ['Origin: http://db1.test:8080']],
+  ['from a page with a null origin, such as a local file', ['Origin: null']],
   [
-    'the header of the console, where the proxy does',
+    'from another port, behind a proxy that omits the port from X-Forwarded-Host',
+    ['Origin: http://db.test:8080', 'X-Forwarded-Host: db.test'],
+  ],
+  ['with the console header, but Sec-Fetch-Site shows another origin', [CONSOLE, 'Sec-Fetch-Site: same-site']],
+  [
+    'with the console header, but X-Forwarded-Host differs from the origin',
     [CONSOLE, 'Origin: http://other.test', 'X-Forwarded-Host: db.test'],
   ],
-  ['the header of the console, without an origin', [CONSOLE, 'Origin: null']],
+  ['with the console header, but a null origin', [CONSOLE, 'Origin: null']],
 ])('rejects a cross-origin write with 403: %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(403)
   expect(await statusOf(headers, 'PUT')).toBe(403)
@@ -45,16 +48,16 @@ test.each([
 })
 
 test.each([
-  ['a program, which says nothing', []],
+  ['a non-browser client that sends no origin headers', []],
   ['the console', ['Sec-Fetch-Site: same-origin', 'Origin: http://db1.test:2379']],
-  ['the console, in the clear', ['Origin: http://db1.test:2379']],
-  ['the console behind a proxy that asks under another name', ['Origin: http://db.test', 'X-Forwarded-Host: db.test']],
+  ['the console over plain HTTP', ['Origin: http://db1.test:2379']],
+  ['the console behind a proxy that rewrites the Host header', ['Origin: http://db.test', 'X-Forwarded-Host: db.test']],
   [
-    'the console behind a proxy that names no port',
+    'the console behind a proxy that omits the port from X-Forwarded-Host',
     [CONSOLE, 'Origin: http://db.test:8080', 'X-Forwarded-Host: db.test'],
   ],
   ['the console behind two proxies', [CONSOLE, 'Origin: http://db.test:8080', 'X-Forwarded-Host: db.test, inner.test']],
-  ['the console behind a proxy that says nothing', [CONSOLE, 'Origin: http://db.test:8080']],
+  ['the console behind a proxy that sends no X-Forwarded-Host', [CONSOLE, 'Origin: http://db.test:8080']],
 ])('accepts a write from %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(201)
 })

@@ -73,10 +73,10 @@ describe('a request without credentials', () => {
   })
 
   test.each([
-    ['its certificate names nobody', { cn: 'stranger' }],
-    ['its certificate has no name', { cn: undefined }],
+    ['its certificate names an unknown user', { cn: 'stranger' }],
+    ['its certificate has no common name', { cn: undefined }],
     ['its certificate was not verified', { cn: 'al', authorized: false }],
-    ['the header is empty and so is the name', { cn: '', header: '' }],
+    ['the Authorization header and the common name are both empty', { cn: '', header: '' }],
   ])('runs as a guest when %s', (_why, shown) => {
     const { request } = makeRequest(shown)
     expect(judge(makeGuard(), request, '/al')).toBe('refused')

@@ -36,11 +36,11 @@ const REVOCATIONS = {
   'an old password': { login: BASIC, revoke: ann(['app'], '') },
   'a removed user': { login: BASIC, revoke: remove('users/ann') },
   'a user who lost a role': { login: BEARER, revoke: ann([]) },
-  'a narrowed role': { login: BEARER, revoke: role('app', ['/other']) },
+  'a role with reduced permissions': { login: BEARER, revoke: role('app', ['/other']) },
   'a removed role': { login: BASIC, revoke: remove('roles/app') },
-  'a narrowed guest role': { before: [role('guest', ['/*'])], revoke: role('guest', []) },
+  'a guest role with reduced permissions': { before: [role('guest', ['/*'])], revoke: role('guest', []) },
   'a guest after auth enable': { before: [flag(false)], revoke: flag(true) },
-  'one of very many roles': {
+  'a removed role of a user with very many roles': {
     login: BEARER,
     before: [ann(['app', ...Array.from({ length: FENCE_ROLES_MAX }, (_, at) => `r${at}`)])],
     revoke: remove('roles/app'),
@@ -69,7 +69,7 @@ async function start({ login, before = [] }) {
   /** The member applies `missed` only when it next waits for the cluster. @returns what applies it earlier. */
   const fallBehind = (missed) => {
     const catchUp = vi.fn().mockImplementationOnce(missed)
-    for (const name of ['write', 'quorumRead', 'checkLeader', 'openSavedState', 'readHistory']) {
+    for (const name of ['write', 'quorumRead', 'checkLeader', 'openBackup', 'readHistory']) {
       const original = member[name].bind(member)
       member[name] = (...args) => {
         catchUp()

@@ -134,8 +134,8 @@ test('a revert keeps an implicitly created directory that has new keys, and fail
 })
 
 test.each([
-  ['restored if the move named it', [{ action: 'delete', key: '/old/timed' }], '/old/timed'],
-  ['left in place if it went with its directory', [], '/new/timed'],
+  ['restored if the move deleted it explicitly', [{ action: 'delete', key: '/old/timed' }], '/old/timed'],
+  ['left in place if it was deleted only with its directory', [], '/new/timed'],
 ] as const)('when a move is reverted, a key with a TTL is %s', async (_, deletes, expected) => {
   const { client, stored } = await startChanges()
   await client.set('/old/plain', '1')

@@ -31,14 +31,19 @@ async function statusesOf(connection: RawConnection): Promise<string> {
 
 describe.for<Transport>(['tcp', 'shared port', 'tls'])('half-closed connections over %s', (transport) => {
   test.for([
-    ['a plain write', PUT, '', '201'],
-    ['a write that is not plain', OTHER_PUT, '', '201'],
-    ['a write that ends its connection', requestText('PUT', '/v2/keys/a', 'value=1', ['Connection: close']), '', '201'],
+    ['a fast-path write', PUT, '', '201'],
+    ['a write that bypasses the fast path', OTHER_PUT, '', '201'],
+    ['a write with Connection: close', requestText('PUT', '/v2/keys/a', 'value=1', ['Connection: close']), '', '201'],
     ['a large write', requestText('PUT', '/v2/keys/a', `value=${'x'.repeat(200_000)}`), '', '201'],
-    ['a write that is read again', requestText('PUT', '/v2/keys/\xc3\xa4', 'value=1'), '', '201'],
-    ['a plain request behind a write', PUT, GET, '201 200'],
-    ['several requests behind a write', PUT, OTHER_PUT + GET, '201 200 200'],
-    ['a write before half a request', OTHER_PUT, 'GET /v2/ke', '201'],
+    [
+      'a write with a non-ASCII path, which is parsed twice',
+      requestText('PUT', '/v2/keys/\xc3\xa4', 'value=1'),
+      '',
+      '201',
+    ],
+    ['a fast-path request pipelined after a write', PUT, GET, '201 200'],
+    ['several requests pipelined after a write', PUT, OTHER_PUT + GET, '201 200 200'],
+    ['a write followed by an incomplete request', OTHER_PUT, 'GET /v2/ke', '201'],
   ] as const)('the server responds to %s', async ([, first, behind, statuses]) => {
     const ways = await startBothWays(transport)
     const connection = await halfClose(ways, first, behind)

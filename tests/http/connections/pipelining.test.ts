@@ -100,9 +100,9 @@ test('queued requests are not executed after the connection is reset', async () 
 })
 
 test.each([
-  ['no request', 'nonsense\r\n\r\n'],
+  ['not an HTTP request', 'nonsense\r\n\r\n'],
   [
-    'a request that breaks off',
+    'a request with a malformed chunked body',
     'PUT /v2/keys/h HTTP/1.1\r\nHost: a\r\nContent-Type: application/x-www-form-urlencoded\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n',
   ],
 ])('responds to all earlier requests and then closes when the next bytes are %s', async (_, nonsense) => {

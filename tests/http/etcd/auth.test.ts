@@ -112,7 +112,7 @@ describe('auth changes made through another member', () => {
 
   test.each([
     ['deletes an administrator', () => ({ key: 'users/boss', value: undefined })],
-    ['takes the role root away', () => putUser({ user: 'boss', hash: hashes['root'] as string, roles: [] })],
+    ['revokes the root role', () => putUser({ user: 'boss', hash: hashes['root'] as string, roles: [] })],
     ['changes the password', () => putUser({ user: 'boss', hash: hashes['al'] as string, roles: ['root'] })],
   ])('a change that %s makes a pending admin request fail with 401', async (_what, change) => {
     put(putUser({ user: 'boss', hash: hashes['root'] as string, roles: ['root'] }))
@@ -129,9 +129,9 @@ describe('auth changes made through another member', () => {
   })
 
   test.each([
-    ['has its administrator show who they are', [basic('root')], 201],
-    ['turns away whoever shows nothing', [], 401],
-    ['turns away whoever is no administrator', [basic('al')], 401],
+    ['allows the request if it has administrator credentials', [basic('root')], 201],
+    ['rejects the request if it has no credentials', [], 401],
+    ['rejects the request if the user is not an administrator', [basic('al')], 401],
   ])('enabling auth during a pending admin request %s', async (_what, headers, expected) => {
     put({ key: 'enabled', value: undefined })
     http.member.holds = true

@@ -37,31 +37,34 @@ test('does not reuse the Authorization header of the previous request', () => {
 })
 
 test.each([
-  ['another version', `GET /v2/keys/a HTTP/1.0\r\n${HEAD}\r\n`],
-  ['a byte that no target has', `GET /v2/keys/\xe9 HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a target in full', `GET http://a/v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
-  ['no host', 'GET /v2/keys/a HTTP/1.1\r\nAccept: */*\r\n\r\n'],
+  ['HTTP/1.0', `GET /v2/keys/a HTTP/1.0\r\n${HEAD}\r\n`],
+  ['an invalid byte in the request target', `GET /v2/keys/\xe9 HTTP/1.1\r\n${HEAD}\r\n`],
+  ['an absolute-form request target', `GET http://a/v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['no Host header', 'GET /v2/keys/a HTTP/1.1\r\nAccept: */*\r\n\r\n'],
   ['no headers', 'GET /v2/keys/a HTTP/1.1\r\n\r\n'],
-  ['two hosts', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Host: b\r\n\r\n`],
-  ['two logins', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Authorization: a\r\nAuthorization: b\r\n\r\n`],
-  ['a host that is none', 'GET /v2/keys/a HTTP/1.1\r\nHost: a/b\r\n\r\n'],
-  ['a header over two lines', `GET /v2/keys/a HTTP/1.1\r\n${HEAD} more\r\n\r\n`],
-  ['a header without a blank', 'GET /v2/keys/a HTTP/1.1\r\nHost:a\r\n\r\n'],
-  ['a blank before the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost : a\r\n\r\n'],
-  ['line feeds alone', 'GET /v2/keys/a HTTP/1.1\nHost: a\n\n'],
-  ['another wish for the connection', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close, TE\r\n\r\n`],
-  ['half a head', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}`],
-  ['a second request', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\nGET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a body in chunks', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`],
-  ['two lengths', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\nContent-Length: 1\r\n\r\na`],
-  ['a length that is none', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: +1\r\n\r\na`],
-  ['a body that means nothing', `DELETE /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\n\r\na`],
+  ['two Host headers', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Host: b\r\n\r\n`],
+  ['two Authorization headers', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Authorization: a\r\nAuthorization: b\r\n\r\n`],
+  ['an invalid Host header', 'GET /v2/keys/a HTTP/1.1\r\nHost: a/b\r\n\r\n'],
+  ['a header folded over two lines', `GET /v2/keys/a HTTP/1.1\r\n${HEAD} more\r\n\r\n`],
+  ['a header without a space after the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost:a\r\n\r\n'],
+  ['a header with a space before the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost : a\r\n\r\n'],
+  ['bare LF line endings', 'GET /v2/keys/a HTTP/1.1\nHost: a\n\n'],
+  ['a Connection header with several options', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close, TE\r\n\r\n`],
+  ['incomplete headers', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}`],
+  ['two pipelined requests', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\nGET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a chunked body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`],
   [
-    'a client that waits to be asked',
+    'two Content-Length headers',
+    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\nContent-Length: 1\r\n\r\na`,
+  ],
+  ['an invalid Content-Length', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: +1\r\n\r\na`],
+  ['a DELETE with a body', `DELETE /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\n\r\na`],
+  [
+    'Expect: 100-continue',
     `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Expect: 100-continue\r\nContent-Length: 1\r\n\r\na`,
   ],
-  ['another protocol', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`],
-  ['a wish to a proxy', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Proxy-Connection: close\r\n\r\n`],
+  ['a protocol upgrade', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`],
+  ['a Proxy-Connection header', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Proxy-Connection: close\r\n\r\n`],
 ])('hands the connection over to node:http for this request: %s', (_, text) => {
   expect(read(text)).toBeUndefined()
 })
@@ -77,16 +80,19 @@ test('reuses cached headers only for a request with identical headers', () => {
 })
 
 test.each([
-  ['another method', `HEAD /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
-  ['another path', `GET /v2/keysa HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a path that has to be cleaned', `GET /v2/keys//a HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a path that leads out', `GET /v2/keys/../members HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a header that may mean something', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`],
+  ['the HEAD method', `HEAD /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path outside /v2/keys', `GET /v2/keysa HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that needs normalization', `GET /v2/keys//a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that leaves /v2/keys through ".."', `GET /v2/keys/../members HTTP/1.1\r\n${HEAD}\r\n`],
   [
-    'a body that is no form',
+    'a header that may affect the response, such as Origin',
+    `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`,
+  ],
+  [
+    'a body that is not form-encoded',
     `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Type: text/plain\r\nContent-Length: 1\r\n\r\na`,
   ],
-  ['a body of no type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
+  ['a body without a Content-Type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
   ['a large body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 30000\r\n\r\n${'a'.repeat(30_000)}`],
 ])('routes a single request through node:http if it has %s', (_, text) => {
   expect(read(text)).toMatchObject({ kind: 'routed', missingBytes: 0 })

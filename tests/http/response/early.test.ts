@@ -12,7 +12,7 @@ const OTHER_SITE = ['Origin: http://elsewhere.example']
 test.for([
   ['no body', requestText('DELETE', '/v2/keys/a', undefined, OTHER_SITE)],
   ['a short body', requestText('PUT', '/v2/keys/a', 'value=1', OTHER_SITE)],
-  ['a body that no buffer holds', requestText('PUT', '/v2/keys/a', `value=${'x'.repeat(8_000_000)}`, OTHER_SITE)],
+  ['a body too large to buffer', requestText('PUT', '/v2/keys/a', `value=${'x'.repeat(8_000_000)}`, OTHER_SITE)],
   ['an unknown method', requestText('get', '/v2/keys/a', undefined, OTHER_SITE)],
 ] as const)(
   'closes the connection without a timeout after rejecting a request with %s based on its headers',

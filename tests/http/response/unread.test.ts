@@ -5,11 +5,11 @@ import { closeSocketIfUnread } from '../../../src/http/response/send.ts'
 
 test.for([
   {
-    what: 'a few bytes that wait, as after every write over TLS, leave no listener or timer',
+    what: 'adds no listener or timer for a few pending bytes, which are normal after a TLS write',
     bytes: 10,
     isWatched: false,
   },
-  { what: 'a full socket is closed in the end', bytes: 1_000_000, isWatched: true },
+  { what: 'eventually closes a socket whose send buffer stays full', bytes: 1_000_000, isWatched: true },
 ])('closeSocketIfUnread: $what', ({ bytes, isWatched }) => {
   vi.useFakeTimers()
   const socket = new PassThrough()

@@ -42,7 +42,7 @@ function decided(
 ) {
   const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
   const seeker = joiningMemberOf({ ...flags, initialClusterState: 'new', ...more }, directory)
-  const first = decideAdmission(seeker, application, answers, 'f9')
+  const first = decideAdmission(seeker, progress, answers, 'f9')
   // It may note what it has learned before it acts.
   return first.progress?.knownCluster ? { ...first, ...decideAdmission(seeker, first.progress, answers, 'f9') } : first
 }
@@ -60,7 +60,7 @@ describe('an initial member with an empty data directory', () => {
 
   test('bootstraps a single-member cluster immediately', () => {
     const roster = { founding: 'f9', disks: { [A]: OURS } }
-    expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'bound', roster })
+    expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'bound', bindings: roster })
   })
 
   test('does not bootstrap with a majority of empty members while a running member responds', () => {
@@ -73,10 +73,10 @@ describe('an initial member with an empty data directory', () => {
   })
 
   test.each([
-    ['a member that has seen it serve', running(SERVED), 'wait'],
+    ['a member that knows it has run before', running(SERVED), 'wait'],
     [
-      'a survivor that went on alone',
-      running([entry('b')], {}, { clusterId: 'c2', roster: { disks: {}, isForced: true } }),
+      'a surviving member that forced a new cluster',
+      running([entry('b')], {}, { clusterId: 'c2', bindings: { disks: {}, isForced: true } }),
       'wait',
     ],
     ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'pledge'],
@@ -86,7 +86,7 @@ describe('an initial member with an empty data directory', () => {
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
     }
     const { kind, application } = decided([empty, answer])
-    expect(kind).toMatch(/wait|refuse/)
+    expect(kind).toMatch(/wait|rejected/)
     expect(decided([empty], {}, undefined, application).kind).toBe(later)
   })
 
@@ -104,8 +104,8 @@ describe('an initial member with an empty data directory', () => {
   })
 
   test.each([
-    ['has seen it serve', running(SERVED)],
-    ['runs an rosterless release and has seen it serve', rosterless(SERVED)],
+    ['knows it has run before', running(SERVED)],
+    ['runs a release without a binding table and knows it has run before', rosterless(SERVED)],
     ['belongs to a restored cluster', running([entry('a', true, memberId('7')), ...OTHERS], {}, { clusterId: 'c2' })],
   ])('is rejected if one member %s, even though another member lags', (_, knowing) => {
     const lagging = 'listing' in knowing && knowing.listing.clusterId === clusterId ? [running(FREE)] : []
@@ -189,7 +189,7 @@ describe('a member whose data is lost or damaged', () => {
   test('keeps damaged files until a majority of the same cluster incarnation has confirmed the rejoin', () => {
     const damaged: UnboundDirectory = { contents: 'damaged', formerMember: PAST }
     expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
-    const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
+    const foreign = running(SERVED, {}, { bindings: { founding: 'f2', disks: {}, hadOlder: false } })
     expect(decided([foreign], REJOIN, damaged)).toEqual({
       kind: 'wait',
       reasons: [expect.stringMatching(/another founding/)],

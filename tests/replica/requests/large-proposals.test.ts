@@ -77,11 +77,11 @@ test('local and forwarded large proposals alternate, and local ones are batched 
   const own = [proposal(7, 50), proposal(8, 50), proposal(9, 50)]
   expect([large.nextBatch(own), large.nextBatch(own), large.nextBatch(own), large.nextBatch(own.slice(2))]).toEqual([
     propose(0, proposal(1, 50)),
-    { ownCount: 2 },
+    { localCount: 2 },
     propose(0, proposal(2, 50)),
-    { ownCount: 1 },
+    { localCount: 1 },
   ])
-  expect(large.nextBatch([proposal(10, 500)])).toEqual({ ownCount: 1 })
+  expect(large.nextBatch([proposal(10, 500)])).toEqual({ localCount: 1 })
 })
 
 test('a large proposal waits for the previous write, plus twice its duration if there is other traffic', () => {

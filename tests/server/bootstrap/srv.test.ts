@@ -62,7 +62,7 @@ describe('initial members from SRV records', () => {
   test.each([
     ['another port', 'http://10.0.0.2:2381'],
     ['another scheme', 'https://10.0.0.2:2380'],
-    ['another machine', 'http://10.0.0.3:2380'],
+    ['another host', 'http://10.0.0.3:2380'],
   ])('fails to find the local member when its advertised URL has %s', async (_, advertised) => {
     const zone = { ...HOSTS, '10.0.0.3': ['10.0.0.3'], [PLAIN]: [['b.example.com', 2380] as const] }
     await expect(lookUpSrvCluster(options(zone), 'two', [parseEndpoint(advertised)])).rejects.toMatchObject({

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { IncompleteViewWarning } from '../../../src/server/health/view-warning.ts'
+import { TruncatedCatalogWarning } from '../../../src/server/health/view-warning.ts'
 import { NODE, ROOT } from '../../support/child.ts'
 import { askConsul } from '../../support/consul-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -59,7 +59,7 @@ test('the warning lists each incomplete view for ten minutes after it was last r
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const alarms = new Alarms(SILENT_LOG)
-  const { reportIncomplete } = new IncompleteViewWarning(alarms)
+  const { reportIncomplete } = new TruncatedCatalogWarning(alarms)
   const after = (minutes) => {
     vi.advanceTimersByTime(minutes * 60_000)
     return alarms.list()[0]?.text.match(/DNS|tags/g)

@@ -16,7 +16,7 @@ const RANGES = ['/', ...KEYS, ...KEYS.map((key) => `${key}/`)].flatMap((path) =>
   [true, false].map((isPrefix) => ({ path, isPrefix })),
 )
 const prefix = (path) => ({ path, isPrefix: true })
-const forgetHistory = ({ store }) => store.history.clear(store.storeIndex)
+const forgetHistory = ({ store }) => store.history.clearUpTo(store.storeIndex)
 
 const writes = fc
   .constantFrom(...KEYS)
@@ -34,14 +34,13 @@ const writes = fc
 test('the index of a range is never older than its last change, whether the range is tracked or not', () => {
   const steps = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 10, maxLength: 30 })
   fc.assert(
-    fc.property(steps, fc.nat(12), (all, upgradeAt) => {
+    fc.property(steps, (all) => {
       const member = new FakeMember()
       const { store } = member
       const sources = [new KeyIndexes(store), new KeyIndexes(store, 0)]
       const valuesOf = (range) => JSON.stringify(KEYS.map((key) => covers(range, key) && store.tree.find(key)?.value))
       const changedAfter = RANGES.map(() => -1)
-      for (const [step, [write, isForgotten]] of all.entries()) {
-        if (step === upgradeAt) member
+      for (const [write, isForgotten] of all) {
         const [before, index] = [RANGES.map(valuesOf), store.storeIndex]
         member.apply(write)
         member.elapsedMs += 1000

@@ -131,11 +131,11 @@ test('a hold is not applied to an instance that renews just before the hold is w
 })
 
 test.each([
-  ['one of five', FIVE, 1],
-  ['one of two', ['a', 'b'], 1],
-  ['the only one', ['a'], 1],
-  ['three of six', [...FIVE, 'f'], 3],
-  ['all who queue for a lock', ['1', '2', '3'].map((place) => place.padStart(20, '0')), 3],
+  ['one of five instances', FIVE, 1],
+  ['one of two instances', ['a', 'b'], 1],
+  ['the only instance', ['a'], 1],
+  ['three of six instances', [...FIVE, 'f'], 3],
+  ['all clients queued for a lock', ['1', '2', '3'].map((place) => place.padStart(20, '0')), 3],
 ])('expires on time and raises no alarm when renewals stop for %s', async (_, ids, dead) => {
   const rig = await fleet(ids)
   rig.renewing = ids.slice(dead)
@@ -262,7 +262,7 @@ test('instances restored from a backup are not held', async () => {
 
 test.each([
   ['with a condition', 'compareAndSwap', false],
-  ['without one', 'set', false],
+  ['without a condition', 'set', false],
   ['for longer than the history of a restarted member', 'compareAndSwap', true],
 ])('locks expire on time and are not held when they were renewed %s', async (_, kind, restarts) => {
   const rig = await fleet([])

@@ -111,7 +111,7 @@ test('after a large read, later queries are throttled, and rejected once the que
     budget.take('x'.repeat(2 ** 20))
     return ++done
   }
-  const answers = Array.from({ length: 1002 }, () => turns.take(large, 'refused'))
+  const answers = Array.from({ length: 1002 }, () => turns.schedule(large, 'refused'))
   expect([done, answers.at(-1)]).toEqual([1, 'refused'])
   await nextPass()
   expect(done).toBe(1)

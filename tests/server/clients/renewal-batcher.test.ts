@@ -70,7 +70,7 @@ test('only the renewal in a batch that fails its fence check gets error 110', ()
   const { answers, add } = start({
     ok: true,
     event: { index: 5 },
-    found: [undefined, undefined],
+    renewedNodes: [undefined, undefined],
     rejectedRenewals: new Set([1]),
   })
   for (const key of ['/a', '/b', '/c']) add([key])

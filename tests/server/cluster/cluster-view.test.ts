@@ -36,7 +36,7 @@ function viewOf(
       members: { membership: { voters: [a, b], learners: [c] }, remotes: () => remotes },
     },
     reporter: {
-      fetchReport: async () => {
+      report: async () => {
         own.rounds += 1
         return OWN
       },
@@ -48,7 +48,7 @@ function viewOf(
   return view
 }
 
-const port = { fetchReport: async () => REPORT, transferLeadership: async () => c }
+const port = { report: async () => REPORT, transferLeadership: async () => c }
 
 test('reports every member with its lag behind the leader', async () => {
   const { url } = await reportingMember('b', port)
@@ -87,7 +87,7 @@ test('a cached query round is not reused after a peer connection has closed', as
 
 test('reports unknown lag for a member that has not replied to the new leader', async () => {
   const followers = REPORT.followers.slice(0, 1).flatMap((like) => [a, c].map((id) => ({ ...like, id, matchIndex: 0 })))
-  const { url } = await reportingMember('b', { ...port, fetchReport: async () => ({ ...REPORT, followers }) })
+  const { url } = await reportingMember('b', { ...port, report: async () => ({ ...REPORT, followers }) })
   const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).getReport(0)) as Told
   expect(members.map(({ behind }) => behind)).toEqual([REPORT.lastIndex, 0, null])
 })
@@ -104,7 +104,7 @@ test('concurrent callers share one query round, and callers that need more histo
   let most = 0
   const { url } = await reportingMember('b', {
     ...port,
-    fetchReport: async () => {
+    report: async () => {
       open += 1
       most = Math.max(most, open)
       await new Promise(setImmediate)

@@ -93,22 +93,22 @@ describe('adding a member', () => {
       'c3 (c3) cannot be reached by the member that was asked: start it, or remove it',
     ],
     [
-      'a connection is young',
+      'a member has only just connected',
       { others: { b2: LONG_AGO, c3: JUST_NOW } },
       'c3 (c3) was connected a moment ago: ask again in 5 s',
     ],
     [
-      'too few have started',
+      'too few members have started',
       { others: { b2: LONG_AGO, c3: undefined }, learners: ['b2'], unstarted: ['c3'] },
       'b2 (b2) does not vote yet: wait until it has caught up; the member at http://c3:1 (c3) was added and has not started: start it, or remove it',
     ],
     [
-      'the second has no vote yet',
+      'the second member is still a learner',
       { others: { b2: LONG_AGO }, learners: ['b2'] },
       'b2 (b2) does not vote yet: wait until it has caught up',
     ],
     [
-      'the second has not started',
+      'the second member has not started',
       { others: { b2: undefined }, unstarted: ['b2'] },
       'the member at http://b2:1 (b2) was added and has not started: start it, or remove it',
     ],
@@ -136,20 +136,30 @@ describe('adding a member', () => {
 
 describe('removing a member', () => {
   test.each([
-    ['one that is well', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'b2', true],
-    ['itself', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'a1', true],
-    ['one that is down', { others: { b2: LONG_AGO, c3: undefined } }, 'c3', true],
-    ['one that is well while another is down', { others: { b2: LONG_AGO, c3: undefined } }, 'b2', false],
-    ['one of two while the other has not started', { others: { b2: undefined }, unstarted: ['b2'] }, 'a1', false],
+    ['a healthy member', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'b2', true],
+    ['the local member', { others: { b2: LONG_AGO, c3: LONG_AGO } }, 'a1', true],
+    ['a member that is down', { others: { b2: LONG_AGO, c3: undefined } }, 'c3', true],
+    ['a healthy member while another is down', { others: { b2: LONG_AGO, c3: undefined } }, 'b2', false],
     [
-      'one that joins and is connected, but has not started',
+      'one of two members while the other has not started',
+      { others: { b2: undefined }, unstarted: ['b2'] },
+      'a1',
+      false,
+    ],
+    [
+      'a joining member that is connected but has not started',
       { others: { b2: LONG_AGO }, unstarted: ['b2'] },
       'b2',
       true,
     ],
-    ['one of two while the other has no vote yet', { others: { b2: LONG_AGO }, learners: ['b2'] }, 'a1', false],
-    ['the only one', { others: {} }, 'a1', false],
-    ['one that is not there: for the log to say', { others: {} }, 'dd', true],
+    [
+      'one of two members while the other is still a learner',
+      { others: { b2: LONG_AGO }, learners: ['b2'] },
+      'a1',
+      false,
+    ],
+    ['the only member', { others: {} }, 'a1', false],
+    ['an unknown member (rejected later, when the entry is applied)', { others: {} }, 'dd', true],
   ] as const)('is allowed only if a quorum remains, when the target is %s', (_, setup, id, isAsked) => {
     const { changes, asked, heard, hear } = makeChanges(setup)
     changes.remove(id, hear, ALLOW)

@@ -109,20 +109,20 @@ const digest: DigestAtIndex = { index: 1, digest: '0'.repeat(64), spacing: 1, su
 const judged = (): void => {}
 
 test.each<[string, ComparisonHandlers]>([
-  ['answers for another index', { digestAt: async () => digest, onComparisonResult: judged }],
+  ['replies for another index', { digestAt: async () => digest, onComparisonResult: judged }],
   [
-    'answers nonsense',
+    'sends a malformed reply',
     { digestAt: async (index) => ({ ...digest, index, digest: 'equal' }), onComparisonResult: judged },
   ],
   [
-    'answers too much',
+    'sends an oversized reply',
     {
       digestAt: async (index) => ({ ...digest, index, sums: new Array(10_000).fill(1e9) }),
       onComparisonResult: judged,
     },
   ],
   ['fails', { digestAt: () => Promise.reject(new Error('no')), onComparisonResult: judged }],
-  ['does not answer', { digestAt: () => new Promise(() => {}), onComparisonResult: judged }],
+  ['does not reply', { digestAt: () => new Promise(() => {}), onComparisonResult: judged }],
   ['is behind', { digestAt: async () => 'behind', onComparisonResult: judged }],
 ])('the comparison skips a member that %s', async (_what, port) => {
   const trees = await comparedTrees({ a: {}, b: {}, c: { port } })

@@ -36,14 +36,14 @@ test.each([
 })
 
 test.each([
-  ['nothing was known', undefined, 'a1 b1', 'now'],
-  ['all agreed before', 'a1 b1 c1', 'a1 b1 c2', 'now'],
-  ['the same is found again', 'a1 b1 c2', 'a3 b3 c4', 'before'],
-  ['all agree again', 'a1 b1 c2', 'a1 b1 c1', 'now'],
-  ['who differed is not asked', 'a1 b1 c2', 'a1 b1', 'before'],
-  ['who agreed is not asked', 'a1 b1 c2', 'a1 c1', 'now'],
-  ['somebody else differs', 'a1 b1 c2', 'a1 b2', 'now'],
-  ['who differed is no member any more', 'a1 b1 d2', 'a1 b1', 'now'],
+  ['there is no previous result', undefined, 'a1 b1', 'now'],
+  ['all members agreed before', 'a1 b1 c1', 'a1 b1 c2', 'now'],
+  ['the same difference is found again', 'a1 b1 c2', 'a3 b3 c4', 'before'],
+  ['all members agree again', 'a1 b1 c2', 'a1 b1 c1', 'now'],
+  ['the member that differed is not compared', 'a1 b1 c2', 'a1 b1', 'before'],
+  ['a member that agreed is not compared', 'a1 b1 c2', 'a1 c1', 'now'],
+  ['another member differs', 'a1 b1 c2', 'a1 b2', 'now'],
+  ['the member that differed has been removed', 'a1 b1 d2', 'a1 b1', 'now'],
 ])('chooses between the previous and the new comparison result when %s', (_when, before, now, counts) => {
   const verdicts = { before: before === undefined ? undefined : verdictOf(before, 5), now: verdictOf(now) }
   const isMember = (id: string): boolean => id !== 'd'

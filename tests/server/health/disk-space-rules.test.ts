@@ -57,13 +57,13 @@ test('the history and the log get a sixteenth of a small disk or quota', () => {
 })
 
 test.for([
-  ['all have room', ['ample', 'low', 'low'], false],
-  ['one of three is full', ['ample', 'full', 'ample'], false],
-  ['one is full and another one is down', ['ample', 'full', undefined], true],
-  ['one is down', ['ample', 'ample', undefined], false],
-  ['two of three are full', ['full', 'out', 'ample'], true],
-  ['half of four are full', ['full', 'full', 'ample', 'ample'], true],
-  ['the only one is full', ['full'], true],
+  ['all members have free space', ['ample', 'low', 'low'], false],
+  ['one of three members is full', ['ample', 'full', 'ample'], false],
+  ['one member is full and another is down', ['ample', 'full', undefined], true],
+  ['one member is down', ['ample', 'ample', undefined], false],
+  ['two of three members are full', ['full', 'out', 'ample'], true],
+  ['two of four members are full', ['full', 'full', 'ample', 'ample'], true],
+  ['the only member is full', ['full'], true],
 ] as const)('decides whether the cluster is full when %s', ([, stages, expected]) => {
   const voters = stages.map((_, at) => memberId(`${at + 1}`))
   expect(isFull(voters, (id) => stages[Number(id) - 1])).toBe(expected)

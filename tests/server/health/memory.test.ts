@@ -51,7 +51,7 @@ test('a growing store raises a warning, then refuses writes, and shrinking it cl
 test('in-flight writes of all voters share 1/16 of the limit, or the remaining space if that is less', () => {
   const { memory, stageAt, burst } = watching()
   memory.setVoterLimits(4, [])
-  expect([burst(), memory.reserve(1)]).toEqual([4, 'later'])
+  expect([burst(), memory.reserve(1)]).toEqual([4, 'deferred'])
   memory.release(4 * MIB, true)
   stageAt(248)
   expect(burst()).toBe(2)
@@ -92,7 +92,7 @@ test('the largest writes that three members admit concurrently still leave memor
   const { memory, stageAt } = watching()
   memory.setVoterLimits(3, [])
   stageAt(198)
-  expect([31, 1, 30].map((mebibytes) => memory.reserve(mebibytes * MIB))).toEqual(['refused', 'reserved', 'later'])
+  expect([31, 1, 30].map((mebibytes) => memory.reserve(mebibytes * MIB))).toEqual(['refused', 'reserved', 'deferred'])
   memory.release(MIB, true)
   expect(memory.reserve(30 * MIB)).toBe('reserved')
   expect(fitsWithSnapshot((198 + 90) * MIB, (198 + 90) * MIB, 1024 * MIB)).toBe(true)

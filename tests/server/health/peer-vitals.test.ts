@@ -23,7 +23,14 @@ const VOTE = { kind: 'vote' }
 function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance | undefined)[] = []) {
   const claim = (_bytes: number, mustFitCheckpoint: boolean) =>
     mustFitCheckpoint ? allowance !== 'deletes' : space.fitsLog
-  const space = { stage: 'full', isBelowReserve: true, allowance, fitsLog: true, lacksSpaceForSnapshot: false, claim }
+  const space = {
+    stage: 'full',
+    isBelowReserve: true,
+    allowance,
+    fitsLog: true,
+    lacksSpaceForSnapshot: false,
+    tryClaim: claim,
+  }
   const replica = {
     id: 'a',
     commitIndex: 10,
@@ -54,7 +61,7 @@ test.for([
   { isBelowReserve: false, appliedIndex: 9, taken: [ENTRIES, HEARTBEAT, VOTE] },
 ])('drops new entries only if disk space is low and committed entries are still unapplied (%#)', (row) => {
   const { vitals, space, replica } = memberWith('all')
-  space.isBelowReserve = row.isShort
+  space.isBelowReserve = row.isBelowReserve
   replica.store.appliedIndex = row.appliedIndex
   expect(vitals.filterIncoming([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })

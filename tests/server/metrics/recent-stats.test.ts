@@ -6,12 +6,12 @@ const START_MS = Date.UTC(2026, 10, 21, 17, 25)
 const HOUR_MS = 3_600_000
 
 let nowMs: number
-let requests: { reads: number; writes: number; timed: number; ms: number }
+let requests: { reads: number; writes: number; successes: number; totalLatencyMs: number }
 let figures: RecentStats
 
 beforeEach(() => {
   nowMs = START_MS
-  requests = { reads: 0, writes: 0, timed: 0, ms: 0 }
+  requests = { reads: 0, writes: 0, successes: 0, totalLatencyMs: 0 }
   const sources = {
     requests: () => ({ ...requests }),
     dataBytes: () => 4096,
@@ -38,7 +38,7 @@ test('returns no values before the first sample', () => {
 
 test('a sample covers the activity since the previous sample', () => {
   samples(1)
-  requests = { reads: 30, writes: 10, timed: 20, ms: 50 }
+  requests = { reads: 30, writes: 10, successes: 20, totalLatencyMs: 50 }
   figures.recordSync(2)
   figures.recordSync(4)
   samples(1)

@@ -90,7 +90,7 @@ test('exports version, disk, history, watcher and service metrics, even with mal
   put(member, '/services/odd/"\n', 'nonsense')
   const metrics = new Metrics({ collectProcessMetrics: false })
   const tls = {
-    client: { expiry: { toMs: 5000, warnFromMs: 4000 }, memberFolderCas: [] },
+    client: { expiry: { expiresMs: 5000, warnFromMs: 4000 }, memberFolderCas: [] },
     peer: undefined,
     close: () => {},
   } as unknown as MemberTls

@@ -86,10 +86,10 @@ test('waits for a majority before it resets the password, and logs the wait once
 })
 
 test.each([
-  ['that nobody took on for an hour', () => formatResetRequest('old', NOW_MS - RESET_REQUEST_MS_MAX - 1)],
-  ['from the future', () => formatResetRequest('old', NOW_MS + RESET_REQUEST_MS_MAX + 1)],
+  ['that was not processed within an hour', () => formatResetRequest('old', NOW_MS - RESET_REQUEST_MS_MAX - 1)],
+  ['with a future timestamp', () => formatResetRequest('old', NOW_MS + RESET_REQUEST_MS_MAX + 1)],
   ['that is damaged', async () => '{"hash":'],
-  ['without a hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
+  ['without a valid hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
 ])('a reset request %s is removed without changing the password', async (_, text) => {
   rig.user('root')
   await ask(await text())

@@ -106,11 +106,11 @@ describe('an unusable replacement certificate', () => {
       /holds a truncated certificate/,
     ],
     [
-      'has another key',
+      'has a mismatched key',
       (folder: string, next: TestPair) => writeFile(join(folder, 'cert.pem'), next.cert),
       /is not the key of the certificate/,
     ],
-    ['is gone', (folder: string) => rm(join(folder, 'key.pem')), /does not exist/],
+    ['has no key file', (folder: string) => rm(join(folder, 'key.pem')), /does not exist/],
   ] as const)('keeps the old key pair and logs one error when the new one %s', async ([_what, spoil, reason]) => {
     const folder = await scratchDir()
     const first = authority.issue()

@@ -89,16 +89,16 @@ describe('common variations of certificate files', () => {
   const key = createPrivateKey(pair.key)
   const sec1 = key.export({ type: 'sec1', format: 'pem' }) as string
   test.each([
-    ['the form of SEC 1', pair.cert, sec1],
+    ['a key in SEC 1 format', pair.cert, sec1],
     [
-      'parameters of the curve before the key, as openssl ecparam writes them',
+      'curve parameters before the key, as written by openssl ecparam',
       pair.cert,
       `-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n${sec1}`,
     ],
-    ['line ends of Windows', pair.cert.replaceAll('\n', '\r\n'), pair.key.replaceAll('\n', '\r\n')],
+    ['Windows line endings', pair.cert.replaceAll('\n', '\r\n'), pair.key.replaceAll('\n', '\r\n')],
     ['a byte-order mark', `\ufeff${pair.cert}`, `\ufeff${pair.key}`],
     ['UTF-16', Buffer.from(`\ufeff${pair.cert}`, 'utf16le'), Buffer.from(`\ufeff${pair.key}`, 'utf16le')],
-    ['a name in Latin-1 before it', Buffer.from(`subject=J\xfcrgen\n${pair.cert}`, 'latin1'), pair.key],
+    ['a Latin-1 name before the PEM block', Buffer.from(`subject=J\xfcrgen\n${pair.cert}`, 'latin1'), pair.key],
   ])('accepts PEM files with %s', async (_what, cert, privateKey) => {
     const folder = await scratchDir()
     const files = { certFile: join(folder, 'cert.pem'), keyFile: join(folder, 'key.pem') }
@@ -114,17 +114,17 @@ describe('errors for unusable TLS files', () => {
   test.for([
     ['the certificate does not exist', 'cert.pem', undefined, '(--cert-file) does not exist'],
     ['the key does not exist', 'key.pem', undefined, '(--key-file) does not exist'],
-    ['the certificate is no PEM', 'cert.pem', 'hello', '(--cert-file) holds no certificate in PEM'],
+    ['the certificate is not PEM', 'cert.pem', 'hello', '(--cert-file) holds no certificate in PEM'],
     ['the certificate is empty', 'cert.pem', '', '(--cert-file) is empty'],
-    ['the authority is empty', 'ca.pem', '', '(--trusted-ca-file) is empty'],
+    ['the CA file is empty', 'ca.pem', '', '(--trusted-ca-file) is empty'],
     [
-      'half of the certificate is there',
+      'the certificate is truncated',
       'cert.pem',
       pair.cert.slice(0, 300),
       '(--cert-file) holds a truncated certificate',
     ],
     [
-      'half of the certificate is there, and a whole one behind it',
+      'a truncated certificate is followed by a complete one',
       'cert.pem',
       `${pair.cert.slice(0, 300)}\n${authority.cert}`,
       '(--cert-file) holds a truncated certificate',
@@ -142,7 +142,7 @@ describe('errors for unusable TLS files', () => {
       '(--key-file) holds no private key in PEM, but looks like DER: convert it with openssl pkey -inform DER',
     ],
     [
-      'the key is in the form of OpenSSH',
+      'the key is in OpenSSH format',
       'key.pem',
       '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAA\n-----END OPENSSH PRIVATE KEY-----\n',
       "(--key-file) is in OpenSSH's format: convert it to PEM with ssh-keygen -p -m PEM",
@@ -153,7 +153,7 @@ describe('errors for unusable TLS files', () => {
       pair.cert.replace(/\n.{64}\n/, '\n'),
       '(--cert-file) holds a certificate that is damaged (number 1)',
     ],
-    ['the key is no PEM', 'key.pem', pair.cert, '(--key-file) holds no private key in PEM'],
+    ['the key is not PEM', 'key.pem', pair.cert, '(--key-file) holds no private key in PEM'],
     [
       'the key is damaged',
       'key.pem',
@@ -166,7 +166,7 @@ describe('errors for unusable TLS files', () => {
       encryptedKey(),
       '(--key-file) is encrypted, and there is nobody to ask for the passphrase: decrypt it',
     ],
-    ['the authority is no PEM', 'ca.pem', pair.key, '(--trusted-ca-file) holds no certificate in PEM'],
+    ['the CA file is not PEM', 'ca.pem', pair.key, '(--trusted-ca-file) holds no certificate in PEM'],
   ] as const)('names the file, the flag and the reason when %s', async ([_what, name, content, reason]) => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)

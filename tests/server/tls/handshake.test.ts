@@ -134,17 +134,17 @@ describe('with --client-cert-auth', () => {
   })
 
   test.for([
-    ['none', {}, 'it presented no client certificate, and one is required'],
-    ['one of another authority', pairOf({}, stranger), 'its certificate is signed by a CA that is not trusted here'],
+    ['missing', {}, 'it presented no client certificate, and one is required'],
+    ['signed by another CA', pairOf({}, stranger), 'its certificate is signed by a CA that is not trusted here'],
     [
-      'one of an authority made anew under the old name',
+      'signed by a new CA with the same name as the trusted CA',
       pairOf({}, namesake),
       'its certificate is signed by a CA that has the name of a trusted one, but a different key',
     ],
-    ['one that has expired', pairOf({ validToMs: -60_000 }), 'its certificate has expired'],
-    ['one that is not valid yet', pairOf({ validFromMs: 60_000 }), 'its certificate is not valid yet'],
+    ['expired', pairOf({ validToMs: -60_000 }), 'its certificate has expired'],
+    ['not valid yet', pairOf({ validFromMs: 60_000 }), 'its certificate is not valid yet'],
   ] as const)(
-    'refuses a client and logs its address and the reason when its certificate is: %s',
+    'refuses a client and logs its address and the reason when its certificate is %s',
     async ([, pair, reason]) => {
       for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
         const rig = await strict()
@@ -302,7 +302,11 @@ describe('with --client-cert-auth', () => {
 
 describe('outgoing TLS connections', () => {
   test.for([
-    ['another authority', { issuer: stranger, leaf: {} }, 'its certificate is signed by a CA that is not trusted here'],
+    [
+      'a certificate from another CA',
+      { issuer: stranger, leaf: {} },
+      'its certificate is signed by a CA that is not trusted here',
+    ],
     [
       'a certificate that has expired',
       { issuer: authority, leaf: { validToMs: -60_000 } },

@@ -71,7 +71,7 @@ test('members exchange messages and snapshots over mutual TLS', async () => {
 
 describe('a peer with an unacceptable certificate', () => {
   test.for([
-    ['comes from another authority', { issuer: stranger }, /CA that is not trusted here/],
+    ['has a certificate from another CA', { issuer: stranger }, /CA that is not trusted here/],
     ['has a certificate that has expired', { leaf: { validToMs: -60_000 } }, /its certificate has expired/],
     [
       'has a name that is not allowed',

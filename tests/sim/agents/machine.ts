@@ -37,7 +37,7 @@ function withLog(_flags, run) {
 const STAND_INS = {
   'undici-transport.ts': { UndiciTransport: SimWire },
   'node-http-transport.ts': { NodeHttpTransport: SimWire },
-  'platform/process-tree.ts': { ProcessTree, getsOwnGroup: () => true },
+  'platform/process-tree.ts': { ProcessTree, needsOwnGroup: () => true },
   'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
   'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },
   'checks/tcp-check.ts': {
@@ -49,7 +49,7 @@ const STAND_INS = {
   },
   'render/stage.ts': { stageFile },
   'cli/log.ts': { withLog },
-  'services/agent-status-interfaces.ts': { openReports: nothing },
+  'services/agent-status-interfaces.ts': { openStatusInterfaces: nothing },
   'programs/small-heap.ts': { keepHeapSmall: nothing },
 }
 
@@ -86,7 +86,11 @@ export function takeOverMachine(): void {
     load(url, context, next) {
       const end = Object.keys(STAND_INS).find((one) => url.endsWith(`/${one}`))
       if (end === undefined) return next(url, context)
-      const source = `export * from "${url}?real"; export const { ${Object.keys(STAND_INS[end])} } = STAND_INS['${end}']`
+      const names = Object.keys(STAND_INS[end])
+      // The import fails if an export was renamed. Otherwise the real one would run unnoticed.
+      const source = `import { ${names.map((name) => `${name} as real_${name}`)} } from "${url}?real"
+        export * from "${url}?real"
+        export const { ${names} } = STAND_INS['${end}']`
       return { format: 'module', source, shortCircuit: true }
     },
   })

@@ -20,7 +20,7 @@ export class SimProgram extends EventEmitter {
   readonly startedMs = now()
   readonly values: readonly string[]
   isRunning = true
-  isEnding = false
+  isStopping = false
   readonly #host
   readonly #agent
   readonly #readyMs = 100 + 900 * Math.random()
@@ -54,8 +54,8 @@ export class SimProgram extends EventEmitter {
     if (this.#isFileBroken || this.#has('crashes') || (this.#isAiling && this.#host.service.failsFast)) this.#exit(1)
   }
 
-  end(): void {
-    this.isEnding = true
+  terminate(): void {
+    this.isStopping = true
     this.#after(500 * Math.random(), () => this.#exit(0))
   }
 

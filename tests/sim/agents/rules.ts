@@ -139,7 +139,7 @@ export class Rules {
       if (agent.isCutOff) this.#see(`${agent.name} is cut off`)
       if (agent.isCutOff && this.#ledgerOf(host).hasUnconfirmed) this.#see(`doubt in ${agent.name}`)
       if (host.isHealthy) this.#see(`${service.name} serves`)
-      if (host.isHealthy && !program.isEnding && now() > program.startedMs + SETTLE_MS)
+      if (host.isHealthy && !program.isStopping && now() > program.startedMs + SETTLE_MS)
         agent.workedWith = program.values
       // A copy without a group would have ended here, and forgotten its last good file.
       if (host.isSick && service.failsFast) agent.workedWith = undefined

@@ -140,7 +140,9 @@ export class Machine {
         options,
         ports,
       )
-      return found.kind === 'rejected' ? found.code : { ...found, disk }
+      return found.kind === 'rejected'
+        ? found.code
+        : { raft: found.raft, store: found.store, roster: found.bindings, disk }
     }
     const { raft, store } = state
     if (!process.isOver) this.copy.found(this.name, store)
@@ -155,7 +157,9 @@ export class Machine {
     const { roster } = disk.metadata
     if (roster !== undefined) return { raft, store, disk, roster }
     const found = await enroll(disk, flags, { contents: 'backup', restored: { raft, store } }, options, ports)
-    return found.kind === 'rejected' ? found.code : { ...found, disk }
+    return found.kind === 'rejected'
+      ? found.code
+      : { raft: found.raft, store: found.store, roster: found.bindings, disk }
   }
 
   #ports(process: SimProcess): JoinLoopPorts {

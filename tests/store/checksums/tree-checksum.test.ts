@@ -28,11 +28,11 @@ test('the checksum is independent of node order, and a removal undoes an additio
 
 test.each([
   ['is missing', [A, C]],
-  ['has come back', [A, B, C, file(6)]],
-  ['is there twice in place of another', [A, C, C]],
-  ['is old', [A, file(2), C]],
+  ['has reappeared after deletion', [A, B, C, file(6)]],
+  ['is duplicated in place of another node', [A, C, C]],
+  ['is stale', [A, file(2), C]],
   ['was created at another index', [A, file(1, 5), C]],
-  ['has another deadline', [A, B, file(3, 4, 901)]],
+  ['has a different expiry time', [A, B, file(3, 4, 901)]],
   ['differs only beyond 32 bits', [A, file(2, 5 + 2 ** 32), C]],
   ['has swapped its version with another', [A, file(2, 4), file(3, 5, 900)]],
 ])('the checksum detects a node that %s', (_, nodes) => {
@@ -68,8 +68,8 @@ test('the incrementally maintained checksum matches one recomputed from the node
 describe('loading a checkpoint', () => {
   test.each([
     ['is missing', 'n/same', 'it has 1 keys and directories, and had 2'],
-    ['has come back', 'n/removed', 'it has 3 keys and directories, and had 2'],
-    ['is old', 'n/changed', 'do not add up'],
+    ['has reappeared after deletion', 'n/removed', 'it has 3 keys and directories, and had 2'],
+    ['is stale', 'n/changed', 'do not add up'],
   ])('fails the tree checksum when a row %s, even though every row is intact', async (_, key, what) => {
     const disk = new SavedStore()
     const rig = new StoreRig()
@@ -92,7 +92,7 @@ describe('loading a checkpoint', () => {
 
 describe.each([
   ['has lost a node', (directory: Node) => directory.children?.delete('a')],
-  ['has a node too many', (directory: Node) => directory.children?.set('c', makeFile('/d/c', 'v', 2, 2, 0, 0))],
+  ['has an extra node', (directory: Node) => directory.children?.set('c', makeFile('/d/c', 'v', 2, 2, 0, 0))],
   [
     'has another version of a node',
     (directory: Node) => directory.children?.set('a', makeFile('/d/a', 'v', 1, 2, 0, 0)),

@@ -22,12 +22,12 @@ function start(level: number = FeatureLevel.fences) {
 }
 
 test.for([
-  ['nothing', true, () => {}],
-  ['another record', true, (auth) => auth.user('bo')],
-  ['its record', false, (auth) => auth.user('ann', [])],
-  ['its record, by a removal', false, (auth) => auth.put({ key: 'users/ann', value: undefined })],
-  ['the flag, to enabled', false, (auth) => auth.enable()],
-  ['the flag, to disabled', true, (auth) => auth.put({ key: 'enabled', value: 'false' })],
+  ['no change', true, () => {}],
+  ['another user is changed', true, (auth) => auth.user('bo')],
+  ['the writing user is changed', false, (auth) => auth.user('ann', [])],
+  ['the writing user is removed', false, (auth) => auth.put({ key: 'users/ann', value: undefined })],
+  ['auth is enabled', false, (auth) => auth.enable()],
+  ['auth is disabled', true, (auth) => auth.put({ key: 'enabled', value: 'false' })],
 ])('after a change to the auth data (%s), a previously authorized write is applied: %s', ([, passes, change]) => {
   const { auth, store, fence, apply } = start()
   change(auth)
@@ -62,7 +62,7 @@ test('a renewal rejected by its auth fence does not affect the other renewals in
   ]
   expect(apply({ kind: 'renew', renewals })).toMatchObject({
     rejectedRenewals: new Set([0]),
-    found: [undefined, { key: '/b' }],
+    renewedNodes: [undefined, { key: '/b' }],
   })
   expect(['/a', '/b'].map((key) => store.tree.find(key).deadlineMs)).toEqual([1, 9])
 })

@@ -149,7 +149,7 @@ test('leftover rows of a removed directory do not reappear in a new directory wi
 
 test.each([
   ['hidden', '_', ROOMY],
-  ['beyond the bound in bytes', '', { ...ROOMY, bytesMax: 30 }],
+  ['over the byte limit', '', { ...ROOMY, bytesMax: 30 }],
 ])('rows that are %s are not rescanned for every preceding row', (_, mark, bounds) => {
   const rows = rowsOf(Array.from({ length: 500 }, (_, at) => `${mark}${at}`))
   const look = vi.spyOn(rowFormat, 'createdIndexOfPermanentFile')

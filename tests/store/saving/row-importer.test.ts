@@ -32,9 +32,9 @@ async function takeIn(rows: readonly StateRow[]) {
 test('the store receives every row, and the disk every row except the state metadata', async () => {
   const rig = new StoreRig()
   const events = ['/a', '/d/b'].map((path) => rig.do(command.set(path, 'v')))
-  const { marks, nodes } = rowsOf(rig)
+  const { stateMeta, nodes } = rowsOf(rig)
   const past: StateRow = [eventKey(1), encodeEvents(new ByteWriter(), events)]
-  const { store, batches, bytes } = await takeIn([marks, past, ...nodes])
+  const { store, batches, bytes } = await takeIn([stateMeta, past, ...nodes])
   expect(batches).toEqual([[past, ...nodes]])
   expect([store.digest(), store.history.inMemory(), bytes]).toEqual([rig.store.digest(), events, rig.store.tree.bytes])
   expect(store.captureCheckpoint()).toMatchObject({
@@ -50,8 +50,8 @@ test.each([
 ])('a batch of imported rows is limited to %s', async (_, count, length, sizes) => {
   const rig = new StoreRig()
   for (let at = 0; at < count; at += 1) rig.do(command.set(`/${at}`, 'v'.repeat(length)))
-  const { marks, nodes } = rowsOf(rig)
-  expect((await takeIn([marks, ...nodes])).batches.map((batch) => batch.length)).toEqual(sizes)
+  const { stateMeta, nodes } = rowsOf(rig)
+  expect((await takeIn([stateMeta, ...nodes])).batches.map((batch) => batch.length)).toEqual(sizes)
 })
 
 test('leftover rows of a removed directory in a format 2 snapshot reach neither the store nor the disk', async () => {
@@ -60,8 +60,8 @@ test('leftover rows of a removed directory in a format 2 snapshot reach neither 
   const left = rowsOf(rig).nodes.filter(([key]) => key.lastIndexOf('/') > 1)
   for (const path of ['/gone', '/back']) rig.do(command.remove(path, { recursive: true }))
   rig.do(command.set('/back/new', 'v'))
-  const { marks, nodes } = rowsOf(rig)
-  const { store, batches } = await takeIn([marks, ...[...nodes, ...left].sort(([a], [b]) => a.compare(b))])
+  const { stateMeta, nodes } = rowsOf(rig)
+  const { store, batches } = await takeIn([stateMeta, ...[...nodes, ...left].sort(([a], [b]) => a.compare(b))])
   expect([left.length, store.digest(), batches]).toEqual([4, rig.store.digest(), [nodes]])
 })
 

@@ -44,7 +44,7 @@ test('renewing missing or permanent keys changes nothing and uses no store index
   const rig = filled()
   rig.apply(undefined)
   const before = rig.store.digest()
-  const { found } = rig.apply(command.renew(['/missing', '/permanent', '/a/below', '/'], 5000))
+  const { renewedNodes: found } = rig.apply(command.renew(['/missing', '/permanent', '/a/below', '/'], 5000))
   expect(found.map((node) => node?.deadlineMs)).toEqual([undefined, 0, undefined, 0])
   expect(rig.store.digest()).toBe(before)
 })

@@ -76,7 +76,8 @@ export function resolveHttpTarget(http: string, options: HttpCheckOptions, insta
   }
   const headers = headersOf(options, parsed)
   return {
-    ...{ kind: 'http', url },
+    kind: 'http',
+    url,
     ...(method === undefined ? {} : { method: method.toUpperCase() }),
     ...(Object.keys(headers).length === 0 ? {} : { headers }),
     ...(status === undefined ? {} : { statuses: statusesOf(String(status)) }),
@@ -92,7 +93,8 @@ export function parseHeaderLines(lines: readonly string[]): Readonly<Record<stri
   for (const line of lines) {
     const colon = line.indexOf(':')
     if (colon < 1) throw badCheckError('a header of a check is not valid: expected "Name: value"')
-    const [name, value] = [line.slice(0, colon).trim().toLowerCase(), line.slice(colon + 1).trim()]
+    const name = line.slice(0, colon).trim().toLowerCase()
+    const value = line.slice(colon + 1).trim()
     headers.set(name, headers.has(name) ? `${headers.get(name)}, ${value}` : value)
   }
   return Object.fromEntries(headers)

@@ -52,7 +52,7 @@ export class PipelineRunner {
       value = this.#command(command, dot, piped)
       if (piped !== undefined) this.#budget.free(piped)
     }
-    assert(value !== undefined, 'the parser makes no empty pipelines')
+    assert(value !== undefined, 'a parsed pipeline has at least one command')
     for (const name of pipeline.targets) this.bind(pipeline, name, value)
     return value
   }
@@ -77,7 +77,7 @@ export class PipelineRunner {
   #command(command: PipelineCommand, dot: Value, piped: Value | undefined): Value {
     const first = command.operands[0]
     const rest = command.operands.slice(1)
-    assert(first !== undefined, 'the parser makes no empty commands')
+    assert(first !== undefined, 'a parsed command has at least one operand')
     this.#budget.spend(1 + rest.length * OPERAND_STEPS)
     switch (first.kind) {
       case 'function':
@@ -131,7 +131,7 @@ export class PipelineRunner {
 
   #call(name: string, span: SourceSpan, rest: readonly Operand[], dot: Value, piped: Value | undefined): Value {
     const definition = this.#functions.get(name)
-    assert(definition !== undefined, 'the parser knows all functions')
+    assert(definition !== undefined, 'every function in a parsed template is defined')
     const count = rest.length + (piped === undefined ? 0 : 1)
     this.#withPosition(span, undefined, () => checkArgumentCount(name, definition, count))
     if (name === 'and' || name === 'or') return this.#shortCircuit(name, rest, dot, piped)

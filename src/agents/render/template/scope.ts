@@ -13,6 +13,7 @@ const IDLE_NAMES_MAX = 64
 export interface Variable<T> {
   readonly name: string
   value: T
+  /** The earlier variable of the same name that this variable hides. */
   readonly shadowed: Variable<T> | undefined
 }
 
