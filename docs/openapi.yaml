@@ -926,7 +926,7 @@ paths:
               $ref: "#/components/schemas/PasswordChange"
       responses:
         "200":
-          description: It counts from now on.
+          description: The new password takes effect immediately.
           content:
             application/json:
               schema:

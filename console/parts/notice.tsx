@@ -1,11 +1,11 @@
-/** A highlighted message: an error (`bad`), a warning (`look`) or a success (`good`). */
+/** A highlighted message: an error (`bad`), a warning (`warn`) or a success (`good`). */
 import type { ComponentChildren } from 'preact'
 
 export function Notice({
   kind,
   children,
 }: {
-  readonly kind: 'bad' | 'look' | 'good'
+  readonly kind: 'bad' | 'warn' | 'good'
   readonly children: ComponentChildren
 }) {
   return (

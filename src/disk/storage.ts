@@ -9,15 +9,7 @@
 
 import assert from 'node:assert'
 import type { Log } from '../platform/logger.ts'
-import type {
-  Checkpoint,
-  Disk,
-  LogMetadata,
-  LogWrite,
-  PinnedHistory,
-  StagedState,
-  StoredMemberState,
-} from '../replica/disk.ts'
+import type { Checkpoint, Disk, LogMetadata, LogWrite, StagedState, StoredMemberState } from '../replica/disk.ts'
 import { StoreError } from '../store/errors.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
@@ -31,6 +23,7 @@ import type { Throttle } from './files.ts'
 import { removeGarbage } from './garbage.ts'
 import type { StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
+import { HistoryPins, type PinnedBlocks } from './history/history-pins.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
 import { pruneHistory } from './history/thinning.ts'
 import { ValueRefs } from './history/value-refs.ts'
@@ -63,7 +56,7 @@ export class Storage implements Disk, HistoryReader {
    */
   readonly #generations = new Set<Generation>()
   #lastGeneration = 0
-  readonly #historyPins = new Set<{ readonly blocks: readonly StoredBlock[] }>()
+  readonly #historyPins: HistoryPins
   /** The tail of the background job queue. Never rejects. */
   #jobs: Promise<unknown> = Promise.resolve()
   #collectedToSegment = 0
@@ -78,6 +71,10 @@ export class Storage implements Disk, HistoryReader {
     this.#spareSpace = new SpareSpace(parts.files.diskSpace)
     this.#log = new WriteAheadLog(parts, recovered)
     this.#history = new HistoryFiles(parts.files, parts.segmentBytes)
+    this.#historyPins = new HistoryPins(this.#history, (blocks) => {
+      // The files may contain purged values, and an idle cluster has no next checkpoint that would delete them.
+      if (blocks !== this.#current?.blocks) this.#collectGarbage()
+    })
     this.#valueRefs = new ValueRefs((index) => this.#log.locationOf(index), parts.segmentBytes)
   }
 
@@ -184,21 +181,9 @@ export class Storage implements Disk, HistoryReader {
     return pinned.read(fromIndex).finally(pinned.release)
   }
 
-  pinHistory(): PinnedHistory & { readonly blocks: readonly StoredBlock[] } {
+  pinHistory(): PinnedBlocks {
     const generation = this.#current
-    const pin = { blocks: generation?.blocks ?? [] }
-    this.#historyPins.add(pin)
-    const read = async (fromIndex: number): Promise<readonly Event[] | LostEvents> => {
-      const found = await this.#history.readFrom(pin.blocks, fromIndex)
-      return 'lostUpToIndex' in found ? this.#reportLostEvents(generation, found.lostUpToIndex) : found
-    }
-    const readBefore = (before: number): Promise<readonly Event[]> => this.#history.readBefore(pin.blocks, before)
-    const release = (): void => {
-      if (!this.#historyPins.delete(pin) || pin.blocks === this.#current?.blocks) return
-      // The files may contain purged values, and an idle cluster has no next checkpoint that would delete them.
-      if (![...this.#historyPins].some(({ blocks }) => blocks === pin.blocks)) this.#collectGarbage()
-    }
-    return { ...pin, read, readBefore, release }
+    return this.#historyPins.pin(generation?.blocks ?? [], (index) => this.#reportLostEvents(generation, index))
   }
 
   rotateLog(): void {
@@ -386,12 +371,12 @@ export class Storage implements Disk, HistoryReader {
 
   #collectGarbage(): void {
     this.#inBackground(async () => {
-      // If other files have replaced this storage's files, they must not be deleted.
+      // If the data directory was replaced while the member ran, the new files must not be deleted.
       if (!(await this.#log.segmentsExist(1))) return
       const { firstSegment } = this.#log
       this.#collectedToSegment = firstSegment
       const saved = [...this.#generations].flatMap(({ savedBlocks }) => savedBlocks)
-      const blocks = [...this.#generations, ...this.#historyPins].flatMap((owner) => owner.blocks).concat(saved)
+      const blocks = [...this.#generations, ...this.#historyPins.all].flatMap((owner) => owner.blocks).concat(saved)
       // After a failed write, the log on disk may name either the previous generation or the new one.
       const hasGeneration = (one: number): boolean =>
         one === this.metadata.generation || this.#generationOf(one) !== undefined

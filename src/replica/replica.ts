@@ -56,7 +56,7 @@ export class Replica implements PeerEvents {
   /** The members of the cluster. Callers must only read it. */
   readonly members: ReplicaMembers
   readonly #promotion: LearnerPromotion
-  readonly #duties: LeaderCommands
+  readonly #leaderCommands: LeaderCommands
   readonly #conflictAlarm: LogConflictAlarm
   readonly #retention: LogRetention
   readonly #applier: Applier
@@ -75,7 +75,8 @@ export class Replica implements PeerEvents {
   #hasRaftBatch = false
 
   constructor(parts: ReplicaParts) {
-    const { settings, restored, store, clock, log } = parts
+    const { settings, restored, store, clock, log, isDiskSpaceLow } = parts
+    const { electionTimeoutMs, removalGraceMs, requestTimeoutMs } = settings
     const { membership, hardState, entries } = restored
     const { appliedIndex, appliedTerm } = store
     const id = restored.identity.memberId
@@ -96,11 +97,8 @@ export class Replica implements PeerEvents {
     for (const entry of entries) if (entry.index <= appliedIndex) retention.recordApplied(entry)
     this.#waiters = waiters
     const changes = this.#changes
-    this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestTimeoutMs })
-    this.#promotion = new LearnerPromotion({
-      roundMs: settings.electionTimeoutMs,
-      removalGraceMs: settings.removalGraceMs,
-    })
+    this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: requestTimeoutMs })
+    this.#promotion = new LearnerPromotion({ roundMs: electionTimeoutMs, removalGraceMs })
     const members = new ReplicaMembers({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#retention = retention
@@ -109,31 +107,14 @@ export class Replica implements PeerEvents {
     this.#proposer = new Proposer(this.#raft, waiters, settings.largeWrites)
     const expirer = new Expirer()
     const indexSteps = new IndexSteps()
-    this.#duties = new LeaderCommands({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
+    this.#leaderCommands = new LeaderCommands({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
     this.#applier = new Applier({ id, waiters, expirer, retention, members, changes, indexSteps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
-    this.#writer = new DiskWriteBuilder(
-      { ...saving, members, retention, indexSteps, isDiskShort: parts.isDiskSpaceLow },
-      snapshot.index,
-    )
+    this.#writer = new DiskWriteBuilder({ ...saving, members, retention, indexSteps, isDiskSpaceLow }, snapshot.index)
     const { term } = hardState
-    this.#leader = new LeaderView({
-      id,
-      clock,
-      log,
-      clockAheadMsMax: settings.electionTimeoutMs,
-      term,
-      stats: this.stats,
-    })
-    this.#iterationClock = new IterationClock({
-      clock,
-      log,
-      raft: this.#raft,
-      leader: this.#leader,
-      electionTimeoutMs: settings.electionTimeoutMs,
-      electionTicks: settings.raft.electionTicks,
-      diskTimeoutMs: settings.requestTimeoutMs,
-    })
+    this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: electionTimeoutMs, term, stats: this.stats })
+    const timeouts = { electionTimeoutMs, electionTicks: settings.raft.electionTicks, diskTimeoutMs: requestTimeoutMs }
+    this.#iterationClock = new IterationClock({ ...timeouts, clock, log, raft: this.#raft, leader: this.#leader })
     this.#overlapParts = {
       ...saving,
       iterationClock: this.#iterationClock,
@@ -233,7 +214,7 @@ export class Replica implements PeerEvents {
    * (even an empty one).
    */
   poll(): DiskWrite | undefined {
-    assert(!this.#iterationOpen, 'one turn at a time')
+    assert(!this.#iterationOpen, 'one iteration at a time')
     this.#iterationClock.begin(this.members.isOnlyVoter)
     // Ticks and messages both queue up behind a slow write. The messages are read before the last tick checks timeouts, so that their
     // senders do not count as silent.
@@ -277,7 +258,7 @@ export class Replica implements PeerEvents {
 
   /** The write of the last `poll` is on disk. */
   markWritten(): void {
-    assert(this.#iterationOpen, 'written() ends a turn that poll() began')
+    assert(this.#iterationOpen, 'markWritten() ends an iteration that poll() began')
     this.#iterationOpen = false
     if (this.#leader.roleView.role === 'candidate') this.#iterationClock.resetStallTimer()
     if (this.#iterationClock.isWriteSlow && this.#messagesAfterSync.some(isVote))
@@ -386,7 +367,7 @@ export class Replica implements PeerEvents {
 
   #propose(): void {
     const isLeader = this.#leader.roleView.role === 'leader'
-    if (isLeader) this.#duties.propose(this.members.membership)
+    if (isLeader) this.#leaderCommands.propose(this.members.membership)
     this.#changes.propose(this.#raft, this.#iterationClock.beganMs, this.#requests.changeProposer)
     this.#proposer.propose(isLeader, this.#iterationClock.beganMs, this.#store.appliedIndex)
   }

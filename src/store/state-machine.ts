@@ -27,6 +27,7 @@ import { EventHistory } from './events/history.ts'
 import { type Purge, withoutPurged } from './events/purges.ts'
 import { UnsavedEvents } from './events/unsaved-events.ts'
 import { HISTORY_LIMITS_DEFAULT, type RetentionBounds, retentionBoundsOf, type StoreOptions } from './options.ts'
+import type { AppliedEntry, StoreObserver } from './ports.ts'
 import { type Counters, emptyStateMetadata, type StateMetadata } from './saving/rows.ts'
 import { type CheckpointData, captureNodes, type StateImage } from './saving/state-capture.ts'
 import { AuthTable, putAuth } from './tree/auth-table.ts'
@@ -40,29 +41,12 @@ import { statsJson } from './writes/counters.ts'
 import { KeyWrites } from './writes/key-writes.ts'
 import { renew } from './writes/renew.ts'
 
-/** The fields of a log entry that `apply` needs. */
-export interface AppliedEntry {
-  readonly index: number
-  readonly term: number
-  /** The replicated clock (the cluster's time, by which keys expire) when the entry was appended, in whole milliseconds. */
-  readonly stampMs: number
-}
-
 /** Everything that a snapshot replaces. */
 export interface RebuiltState {
   readonly tree: Keyspace
   readonly history: EventHistory
   readonly eventWindow: EventWindow
   readonly stateMeta: StateMetadata
-}
-
-/** Receives changes while they are applied, including those of hidden keys. Its methods must be fast, and must not write. */
-export interface StoreObserver {
-  /** @param removed The node that the event removed, if it may have been a directory. */
-  onEvent(event: Event, removed: Node | undefined): void
-  onAuthChanged(): void
-  /** A snapshot was installed: anything may differ. */
-  onSnapshotInstalled(): void
 }
 
 /** Descendants of removed directories that are swept (cleaned up) in one step, so that removing a huge directory does not block. */

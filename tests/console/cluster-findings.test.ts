@@ -38,10 +38,10 @@ test('reports no findings for a healthy cluster', () => {
 test('reports an unreachable member, and warns that one more failure will stop writes', () => {
   expect(said([member('a'), member('b'), member('c', SILENT)])).toEqual([
     'bad: c is unreachable (nobody listens there). Restart it, or remove it if it is gone for good.',
-    'look: One more failure will stop writes: 2 of 3 voting members can be reached, and 2 are needed. Restart or replace c.',
+    'warn: One more failure will stop writes: 2 of 3 voting members can be reached, and 2 are needed. Restart or replace c.',
   ])
   expect(said([member('a'), member('b')])).toEqual([
-    'look: One more failure will stop writes: 2 of 2 voting members can be reached, and 2 are needed. Add a member.',
+    'warn: One more failure will stop writes: 2 of 2 voting members can be reached, and 2 are needed. Add a member.',
   ])
 })
 
@@ -57,13 +57,13 @@ test('explains a missing leader as a lost majority, a running election or a part
 })
 
 test.each<[string, Partial<ClusterMember>]>([
-  ['look: d runs, but does not serve yet: waiting.', { starting: 'waiting' }],
+  ['warn: d runs, but does not serve yet: waiting.', { starting: 'waiting' }],
   ['bad: d: its data are damaged', { alarms: [{ code: 'X', text: 'its data are damaged' }] }],
-  ['look: The disk of d is nearly full: 10 GB of 100 GB are free.', { diskFreeBytes: 10e9 }],
+  ['warn: The disk of d is nearly full: 10 GB of 100 GB are free.', { diskFreeBytes: 10e9 }],
   ['bad: The disk of d is nearly full: 1 GB of 100 GB are free.', { diskFreeBytes: 1e9 }],
-  ['look: d is about 6,000 entries behind the leader.', { behind: 6123 }],
-  ['look: d is catching up.', { isLearner: true, behind: 6000 }],
-  ['look: Members have different versions: a, b and c run 1.3.0 and d runs 2.0.0.', { version: '2.0.0' }],
+  ['warn: d is about 6,000 entries behind the leader.', { behind: 6123 }],
+  ['warn: d is catching up.', { isLearner: true, behind: 6000 }],
+  ['warn: Members have different versions: a, b and c run 1.3.0 and d runs 2.0.0.', { version: '2.0.0' }],
 ])('reports the finding "%s" exactly once', (text, changes) => {
   const lines = said([member('a'), member('b'), member('c'), member('d', changes)])
   expect(lines.filter((line) => line.startsWith(text))).toHaveLength(1)

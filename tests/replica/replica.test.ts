@@ -75,9 +75,9 @@ describe('a replica in a single-member cluster', () => {
   test('runs only one iteration at a time', () => {
     const { replica } = makeReplica()
     expect(replica.poll()).toBeDefined()
-    expect(() => replica.poll()).toThrow(/one turn at a time/)
+    expect(() => replica.poll()).toThrow(/one iteration at a time/)
     replica.markWritten()
-    expect(() => replica.markWritten()).toThrow(/ends a turn/)
+    expect(() => replica.markWritten()).toThrow(/ends an iteration/)
   })
 })
 

@@ -59,6 +59,7 @@ export class ClusterFailed extends Error {
 
 /** A request timed out, got an invalid response, or was refused. The message is shown to the user. */
 export class RequestFailed extends Error {
+  override readonly name = 'RequestFailed'
   /** The limit of `--total-timeout` was exceeded. */
   readonly isTotalTimeout: boolean
 

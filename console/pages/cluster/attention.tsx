@@ -47,7 +47,7 @@ export function AttentionList({ areMembersHealthy }: { readonly areMembersHealth
 }
 
 function AttentionEntry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
-  const tone = severity === 'critical' ? 'bad' : 'look'
+  const tone = severity === 'critical' ? 'bad' : 'warn'
   return (
     <article class={`notice ${tone}`}>
       <p>

@@ -109,5 +109,5 @@ function EtcdMemberTable({ report }: { readonly report: EtcdReport }) {
 
 function RoleTag({ isLeader, hasStarted }: { readonly isLeader: boolean; readonly hasStarted: boolean }) {
   if (isLeader) return <span class="tag good">leader</span>
-  return hasStarted ? <span class="tag">follower</span> : <span class="tag look">not started</span>
+  return hasStarted ? <span class="tag">follower</span> : <span class="tag warn">not started</span>
 }

@@ -1,6 +1,6 @@
 /**
  * Finds health problems in a cluster's status, and describes each in a message that includes what to do. The kind `bad` is an error, and
- * `look` is a warning.
+ * `warn` is a warning.
  *
  * In the API's response, `answers` is `now` for a reachable member and `silent` for an unreachable one, `heardMs` is the time of its last
  * reply, and `asked` is the id of the member that handled the request.
@@ -9,8 +9,8 @@ import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatList } from '../../format.ts'
 
 export interface HealthFinding {
-  /** The severity: `bad` is critical, and `look` is a warning. */
-  readonly kind: 'bad' | 'look'
+  /** The severity: `bad` is critical, and `warn` is a warning. */
+  readonly kind: 'bad' | 'warn'
   readonly text: string
 }
 
@@ -47,7 +47,7 @@ export function findProblems(report: ClusterOverview): readonly HealthFinding[] 
     ]),
     ...checkVersions(report),
   ]
-  return [...found.filter(({ kind }) => kind === 'bad'), ...found.filter(({ kind }) => kind === 'look')]
+  return [...found.filter(({ kind }) => kind === 'bad'), ...found.filter(({ kind }) => kind === 'warn')]
 }
 
 function* checkQuorum(report: ClusterOverview): Generator<HealthFinding> {
@@ -71,7 +71,7 @@ function* checkQuorum(report: ClusterOverview): Generator<HealthFinding> {
   } else if (reachable <= needed && voters > 1) {
     const advice = unreachable.length > 0 ? `Restart or replace ${formatList(unreachable)}.` : 'Add a member.'
     const text = `One more failure will stop writes: ${reachable} of ${voters} voting members can be reached, and ${needed} are needed. ${advice}`
-    yield { kind: 'look', text }
+    yield { kind: 'warn', text }
   }
 }
 
@@ -79,7 +79,7 @@ function* checkReachable(member: ClusterMember): Generator<HealthFinding> {
   const { answers, name, heardMs, problem, version, peerURLs } = member
   if (answers !== 'silent') return
   if (name === '' && version === undefined) {
-    yield { kind: 'look', text: `The member at ${formatList(peerURLs)} was added and has not started yet. Start it.` }
+    yield { kind: 'warn', text: `The member at ${formatList(peerURLs)} was added and has not started yet. Start it.` }
     return
   }
   const since = heardMs === null ? '' : ` Its last report is from ${formatDateTime(heardMs)}.`
@@ -90,7 +90,7 @@ function* checkReachable(member: ClusterMember): Generator<HealthFinding> {
 
 function* checkStartup(member: ClusterMember): Generator<HealthFinding> {
   if (member.answers !== 'now' || !member.starting) return
-  yield { kind: 'look', text: `${memberNameOf(member)} runs, but does not serve yet: ${member.starting}.` }
+  yield { kind: 'warn', text: `${memberNameOf(member)} runs, but does not serve yet: ${member.starting}.` }
 }
 
 function* checkAlarms(member: ClusterMember): Generator<HealthFinding> {
@@ -103,7 +103,7 @@ function* checkDisk(member: ClusterMember): Generator<HealthFinding> {
   const free = diskFreeBytes / diskBytes
   if (free >= DISK_FREE_WARNING) return
   const text = `The disk of ${memberNameOf(member)} is nearly full: ${formatBytes(diskFreeBytes)} of ${formatBytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
-  yield { kind: free < DISK_FREE_CRITICAL ? 'bad' : 'look', text }
+  yield { kind: free < DISK_FREE_CRITICAL ? 'bad' : 'warn', text }
 }
 
 function* checkLag(member: ClusterMember): Generator<HealthFinding> {
@@ -111,12 +111,12 @@ function* checkLag(member: ClusterMember): Generator<HealthFinding> {
   if (answers !== 'now') return
   if (isLearner) {
     yield {
-      kind: 'look',
+      kind: 'warn',
       text: `${memberNameOf(member)} is catching up. It becomes a voting member automatically.`,
     }
   } else if ((behind ?? 0) > LAG_ENTRIES_MAX) {
     const text = `${memberNameOf(member)} is about ${formatApproximate(behind)} entries behind the leader. If the lag grows, check its disk and network.`
-    yield { kind: 'look', text }
+    yield { kind: 'warn', text }
   }
 }
 
@@ -135,7 +135,7 @@ function* checkVersions({ members }: ClusterOverview): Generator<HealthFinding> 
     ([version, group]) => `${formatList(group.map(memberNameOf))} run${group.length === 1 ? 's' : ''} ${version}`,
   )
   yield {
-    kind: 'look',
+    kind: 'warn',
     text: `Members have different versions: ${formatList(descriptions)}. Upgrade the older ones, one at a time.`,
   }
 }

@@ -128,9 +128,9 @@ function MemberName({ member, report }: { readonly member: ClusterMember; readon
 
 function RoleTag({ member }: { readonly member: ClusterMember }) {
   const { answers, isLearner, role, name } = member
-  if (answers === 'silent' && name === '') return <span class="tag look">not started</span>
+  if (answers === 'silent' && name === '') return <span class="tag warn">not started</span>
   if (answers === 'silent') return <span class="tag health bad">unreachable</span>
-  if (isLearner) return <span class="tag look">learner</span>
+  if (isLearner) return <span class="tag warn">learner</span>
   if (role === 'leader') return <span class="tag good">leader</span>
-  return role === 'follower' ? <span class="tag">follower</span> : <span class="tag look">candidate</span>
+  return role === 'follower' ? <span class="tag">follower</span> : <span class="tag warn">candidate</span>
 }

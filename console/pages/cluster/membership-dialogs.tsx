@@ -155,7 +155,7 @@ function ConfirmDialog({
     <Dialog title={title} onClose={onClose}>
       <div class="steps">
         {current === 'confirming' && children}
-        {current === 'pending' && <Notice kind="look">{pendingText}</Notice>}
+        {current === 'pending' && <Notice kind="warn">{pendingText}</Notice>}
         {current === 'done' && <Notice kind="good">{doneText}</Notice>}
         {typeof current === 'object' && <Notice kind="bad">{current.errorMessage}</Notice>}
         <div class="buttons">
@@ -240,7 +240,7 @@ function StartMemberDialog({ report, member, name, command, onClose }: StartMemb
           rows={command.split('\n').length}
           value={command}
         />
-        <Notice kind={current?.answers === 'now' && !current.isLearner ? 'good' : 'look'}>
+        <Notice kind={current?.answers === 'now' && !current.isLearner ? 'good' : 'warn'}>
           {progressOf(current, name)}
         </Notice>
         <div class="buttons">

@@ -149,7 +149,7 @@ function shadowOf(host: HTMLElement): { readonly root: ShadowRoot; readonly pare
 const HIGHLIGHT_STYLE = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName), tags.keyword], color: 'var(--accent)' },
   { tag: [tags.string, tags.content], color: 'var(--ink)' },
-  { tag: [tags.number, tags.bool, tags.null], color: 'var(--look)' },
+  { tag: [tags.number, tags.bool, tags.null], color: 'var(--warn)' },
   { tag: [tags.comment, tags.punctuation, tags.separator, tags.meta], color: 'var(--quiet)' },
 ])
 

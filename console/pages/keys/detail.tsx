@@ -147,7 +147,7 @@ function ViewTabs({ session }: { readonly session: KeysSession }) {
 
 function MissingKeyNotice({ session, path }: { readonly session: KeysSession; readonly path: string }) {
   return (
-    <Notice kind="look">
+    <Notice kind="warn">
       There is no such key. It may have been deleted or have expired.{' '}
       {mayWrite(path) && (
         <button type="button" onClick={() => session.setDraft(path, { text: '', baseIndex: undefined })}>

@@ -104,7 +104,7 @@ function KeyBrowser() {
 function NoAccessNotice() {
   if (user.value !== undefined && readablePaths.value.length > 0) return null
   return (
-    <Notice kind="look">
+    <Notice kind="warn">
       {user.value === undefined
         ? 'Log in to see the keys.'
         : `${user.value} may not list these keys. Type the path of one that this user may see.`}

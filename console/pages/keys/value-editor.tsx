@@ -124,7 +124,7 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
         )}
       </div>
       {hasConflict && (
-        <Notice kind="look">
+        <Notice kind="warn">
           {current === undefined ? (
             'This key was deleted meanwhile. '
           ) : (
@@ -139,12 +139,12 @@ export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps)
         </Notice>
       )}
       {conflictingNode.value !== undefined && !hasConflict && (
-        <Notice kind="look">
+        <Notice kind="warn">
           Nothing was written: somebody else changed this key first. The current value is red, yours is green. Edit
           yours and save, or cancel to keep theirs.
         </Notice>
       )}
-      {syntaxError.value !== '' && <Notice kind="look">{syntaxError.value}</Notice>}
+      {syntaxError.value !== '' && <Notice kind="warn">{syntaxError.value}</Notice>}
       <CodeEditor
         text={draft.text}
         format={format.value}

@@ -78,19 +78,19 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
         )}
       </div>
       {isLong && (
-        <Notice kind="look">
+        <Notice kind="warn">
           This value is long. Here are its first {EXCERPT_CHARS.toLocaleString('en')} characters; download it to see
           all. To change it, use <code>curl -X PUT --data-urlencode value@FILE</code>.
         </Notice>
       )}
       {isBinary(value.slice(0, EDITABLE_CHARS_MAX)) && (
-        <Notice kind="look">
+        <Notice kind="warn">
           This value holds bytes that are not text. Editing it here may damage them; write it with the program that made
           it.
         </Notice>
       )}
       <Masked path={node.key} values={[value]}>
-        {syntaxError.value !== '' && <Notice kind="look">{syntaxError.value}</Notice>}
+        {syntaxError.value !== '' && <Notice kind="warn">{syntaxError.value}</Notice>}
         {value === '' ? (
           <p class="quiet">The value is empty.</p>
         ) : (

@@ -100,7 +100,7 @@ function EventList({ path }: { readonly path: string }) {
         <Notice kind="bad">{stream.errorMessage.value}</Notice>
       )}
       {stream.missedCount.value > 0 && (
-        <Notice kind="look">
+        <Notice kind="warn">
           Up to {stream.missedCount.value.toLocaleString('en')} events were missed: they are no longer in the server's
           history. The list marks the gap.
         </Notice>

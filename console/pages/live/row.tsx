@@ -7,7 +7,7 @@ import type { EventEntry, LiveEntry } from './log.ts'
 
 /** The maximum length of the value shown in a row. */
 const PREVIEW_CHARS = 200
-const COLOURS = { created: 'good', changed: '', renewed: 'faint', deleted: 'look', expired: 'bad' } as const
+const COLOURS = { created: 'good', changed: '', renewed: 'faint', deleted: 'warn', expired: 'bad' } as const
 
 export interface EntryRowProps {
   readonly entry: LiveEntry

@@ -10,13 +10,13 @@ import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 
 const COPIES_SHOWN_MAX = 200
-const PHASE_TONES = { done: 'good', rolling: 'look', stopped: 'bad' } as const
+const PHASE_TONES = { done: 'good', rolling: 'warn', stopped: 'bad' } as const
 /** The CSS class for each state. The table lists the states in this order. */
 const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   refused: 'bad',
   failing: 'bad',
   unhealthy: 'bad',
-  trying: 'look',
+  trying: 'warn',
   starting: '',
   'up to date': 'good',
   waiting: '',

@@ -98,7 +98,7 @@ export function InstanceDetail({ directory, instance, isRegistered, onClose }: I
   )
 }
 
-const COLOURS = { passing: 'good', warning: 'look', critical: 'bad', draining: '' } as const
+const COLOURS = { passing: 'good', warning: 'warn', critical: 'bad', draining: '' } as const
 
 export function StatusTag({ status, count }: Pick<InstanceView, 'status'> & { readonly count?: number }) {
   return (

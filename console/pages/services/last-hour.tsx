@@ -9,7 +9,7 @@ const SHOWN_MAX = 100
 const KIND_DISPLAY: Readonly<Record<RegistrationKind, { readonly colour: string; readonly description: string }>> = {
   expired: { colour: 'bad', description: 'Its TTL ran out: its agent or its machine is down or unreachable.' },
   deregistered: {
-    colour: 'look',
+    colour: 'warn',
     description: 'Its agent removed it: it stopped, is draining, or fails its health check.',
   },
   moved: { colour: '', description: 'Its address changed.' },

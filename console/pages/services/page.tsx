@@ -147,12 +147,12 @@ function Notices({ sync }: { readonly sync: RegistrySync }) {
     <>
       {sync.errorMessage.value !== '' && <Notice kind="bad">{sync.errorMessage.value}</Notice>}
       {sync.areRecordsDenied.value && (
-        <Notice kind="look">
+        <Notice kind="warn">
           Your user can read addresses but not instance records, so status, tags and weights are missing.
         </Notice>
       )}
       {sync.registry.isFull && (
-        <Notice kind="look">
+        <Notice kind="warn">
           There are more than {INSTANCES_MAX.toLocaleString('en')} instances, and the rest are not shown. Open a
           subdirectory.
         </Notice>

@@ -26,7 +26,7 @@ export function AuthSwitch({ auth, onChange }: SectionProps) {
   const ConfirmDialog = auth.isEnabled ? DisableAuthDialog : EnableAuthDialog
   return (
     <>
-      <Notice kind={auth.isEnabled ? 'good' : 'look'}>
+      <Notice kind={auth.isEnabled ? 'good' : 'warn'}>
         <div class="people-switch">
           <span>
             {auth.isEnabled

@@ -60,7 +60,7 @@ function Expiry({ token }: { readonly token: TokenJson }) {
     <time
       dateTime={token.expiration}
       title={token.expiration}
-      class={`tag ${leftMs <= 0 ? 'bad' : leftMs < EXPIRY_WARNING_MS ? 'look' : ''}`}
+      class={`tag ${leftMs <= 0 ? 'bad' : leftMs < EXPIRY_WARNING_MS ? 'warn' : ''}`}
     >
       {leftMs <= 0 ? 'expired' : `in ${formatDuration(Math.ceil(leftMs / 1000))}`}
     </time>

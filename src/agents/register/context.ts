@@ -28,3 +28,8 @@ export interface AgentContext {
   /** An instance that a previous agent left registered as healthy stays healthy until a check fails. */
   readonly inheritsHealth?: boolean
 }
+
+export type RegistrationContext = Pick<
+  AgentContext,
+  'store' | 'settings' | 'storeSemaphore' | 'heartbeat' | 'outageLog' | 'log'
+>

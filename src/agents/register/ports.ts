@@ -67,3 +67,10 @@ export interface KeyStore {
    */
   list(directory: string, max: number, signal: AbortSignal): Promise<ReadonlyMap<string, string | undefined>>
 }
+
+/** Handles the case that an instance with another address has the same id. */
+export interface IdCollisionHandler {
+  /** Whether the first write is create-only. Otherwise it replaces any existing value. */
+  readonly isCreateOnly: boolean
+  useFallbackId(): void
+}

@@ -15,11 +15,11 @@ import { ClientError } from '../../client/errors.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import { Sleeper } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
-import type { AgentContext } from './context.ts'
+import type { RegistrationContext } from './context.ts'
 import { initialDelayMs, type Renewable, type SharedHeartbeat } from './heartbeat.ts'
 import { isPermanentRejection, type OutageLog } from './outage-log.ts'
 import { hasOtherAddress, type OtherOwner, OwnershipChecker } from './ownership-checker.ts'
-import type { RegistrationState } from './ports.ts'
+import type { IdCollisionHandler, RegistrationState } from './ports.ts'
 import { hasKnownHealth } from './previous-registration.ts'
 import { Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
@@ -28,18 +28,6 @@ import { WrittenKeys } from './written-keys.ts'
 /** On close, how long requests in flight may continue before they are aborted. */
 const CLOSE_GRACE_MS = 300
 const BACKOFF_MS_MAX = 5_000
-
-type RegistrationContext = Pick<
-  AgentContext,
-  'store' | 'settings' | 'storeSemaphore' | 'heartbeat' | 'outageLog' | 'log'
->
-
-/** Handles the case that an instance with another address has the same id. */
-interface IdCollisionHandler {
-  /** Whether the first write is create-only. Otherwise it replaces any existing value. */
-  readonly isCreateOnly: boolean
-  useFallbackId(): void
-}
 
 export class Registration implements Renewable {
   readonly #heartbeat: SharedHeartbeat

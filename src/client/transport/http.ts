@@ -5,7 +5,6 @@
  * agent that mostly renews TTLs and keeps few connections.
  */
 
-import { addAbortListener } from 'node:events'
 import { isRejectedChange } from '../../api.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
@@ -13,7 +12,6 @@ import { ApiError, type ClientError, isStoreFull } from '../errors.ts'
 import { ClusterGuard } from '../failover/cluster-guard.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { MEMBERS_PATH } from '../failover/fetch-identity.ts'
-import { FreshMemberSearch } from '../failover/fresh-member.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
 import {
@@ -24,17 +22,10 @@ import {
   resolveClientSettings,
 } from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
-import {
-  asClientError,
-  busyError,
-  closedError,
-  errorOf,
-  isServerFailure,
-  OtherClusterError,
-  staleError,
-} from './failures.ts'
+import { AttemptSender } from './attempt-sender.ts'
+import { asClientError, busyError, closedError, errorOf, isServerFailure, OtherClusterError } from './failures.ts'
 import { certificateAlertOf } from './tls-failures.ts'
-import { type Request, type Response, readAll, type StreamingResponse, type Transport } from './transport.ts'
+import { isRead, type Request, type Response, readAll, type StreamingResponse, type Transport } from './transport.ts'
 
 /** A server that takes this long to accept a connection is considered overloaded. */
 export const SLOW_CONNECT_MS = 500
@@ -65,7 +56,7 @@ export class Http {
   /** There is no budget if the caller has set `retry.attemptsMax`. */
   readonly #budget: RetryBudget | undefined
   readonly #shutdown = new AbortController()
-  readonly #freshMemberSearch = new FreshMemberSearch(this)
+  readonly #sender: AttemptSender
   #activeRequests = 0
   #activeWatches = 0
 
@@ -77,6 +68,7 @@ export class Http {
     this.streamSupport = new StreamSupport(options.streams ?? true)
     if (options.retry?.attemptsMax === undefined) this.#budget = new RetryBudget(this.settings.lean)
     this.#transport = makeTransport(this.settings)
+    this.#sender = new AttemptSender(this, this.#transport)
   }
 
   /** Aborted when the client is closed. */
@@ -90,7 +82,7 @@ export class Http {
    */
   request(request: Request): Promise<Response> {
     return this.#run(request, async (endpoint, attempt, earlierError) => {
-      const open = await this.#sendAvoidingStale(endpoint, request, attempt)
+      const open = await this.#sender.send(endpoint, request, attempt)
       const text = await readAll(open, request)
       const response = { ...open, text, isRead: isRead(request), earlierError }
       if (response.status >= 500 && request.anyStatus !== true) throw errorOf(response)
@@ -104,7 +96,7 @@ export class Http {
    */
   open(request: Request): Promise<StreamingResponse> {
     return this.#run(request, async (endpoint, attempt) => {
-      const response = await this.#sendAvoidingStale(endpoint, request, attempt)
+      const response = await this.#sender.send(endpoint, request, attempt)
       if (response.status === 200) return response
       throw errorOf({ ...response, text: await readAll(response, request), isRead: true, earlierError: undefined })
     })
@@ -335,97 +327,4 @@ export class Http {
       }
     }
   }
-
-  /**
-   * Sends a request. If a read gets a stale response and a fresh member exists, it throws `staleError` to cause a retry there. Watches
-   * handle staleness themselves.
-   */
-  async #sendAvoidingStale(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
-    const response = await this.#send(endpoint, request, attempt)
-    if (!response.isStale || !isRead(request) || request.isWatch === true || request.endpoint !== undefined)
-      return response
-    if ((request.attemptsMax ?? this.settings.retry.attemptsMax) === 1) return response
-    response.body.on('error', () => {})
-    if (!(await unlessAborted(this.#freshMemberSearch.switchFrom(endpoint), request.signal))) return response
-    response.body.destroy()
-    throw staleError(endpoint)
-  }
-
-  async #send(endpoint: string, request: Request, attempt: number, mayLogInAgain = true): Promise<StreamingResponse> {
-    const { credentials } = this.settings
-    credentials.rereadTokenIfDue()
-    const { authorization } = credentials
-    const response = await this.#sendToOwnCluster(endpoint, request, attempt)
-    // Fail over only when it turns stale. If all members are stale, reads would otherwise alternate between their old states.
-    if (response.index > 0 && this.endpoints.updateStale(endpoint, response.isStale))
-      this.failOver(endpoint, staleError(endpoint))
-    if (response.status !== 401) return response
-    if (authorization === undefined) return { ...response, login: 'accepted' }
-    if (mayLogInAgain) credentials.rereadLogin()
-    if (!mayLogInAgain || credentials.authorization === authorization) return response
-    await response.body.dump()
-    return this.#send(endpoint, request, attempt, false)
-  }
-
-  /** @throws OtherClusterError if the server is in another cluster, unless the call is pinned to a given endpoint. */
-  async #sendToOwnCluster(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
-    const { clusterGuard } = this
-    const isPinned = request.endpoint !== undefined && this.endpoints.isGiven(endpoint)
-    if (
-      !isPinned &&
-      clusterGuard.isForeign(endpoint) &&
-      !(await unlessAborted(clusterGuard.verifyServer(endpoint), request.signal))
-    )
-      throw new OtherClusterError()
-    const response = await this.#sendOnce(endpoint, request, attempt)
-    if (request.target === MEMBERS_PATH && response.status < 500)
-      clusterGuard.recordMemberListIdentity(response.identity)
-    if (clusterGuard.matches(endpoint, response.identity) || isPinned) return response
-    response.body.on('error', () => {})
-    if (await unlessAborted(clusterGuard.acceptsResponse(endpoint, response.identity), request.signal)) {
-      this.scheduleMemberSync()
-      return response
-    }
-    response.body.destroy()
-    throw new OtherClusterError()
-  }
-
-  async #sendOnce(endpoint: string, request: Request, attempt: number): Promise<StreamingResponse> {
-    const { hooks, timeoutMs } = this.settings
-    if (hooks.request === undefined)
-      return this.#transport.send(endpoint, request, request.timeoutMs ?? timeoutMs, this.endpoints)
-    const { method, target } = request
-    const beganMs = performance.now()
-    try {
-      const response = await this.#transport.send(endpoint, request, request.timeoutMs ?? timeoutMs, this.endpoints)
-      const durationMs = performance.now() - beganMs
-      this.callHook('request', {
-        method,
-        target,
-        endpoint,
-        status: response.status,
-        durationMs,
-        attempt,
-        error: undefined,
-        ...(response.isStale && { stale: true }),
-      })
-      return response
-    } catch (thrown) {
-      const durationMs = performance.now() - beganMs
-      const error = thrown instanceof Error ? thrown : new Error(String(thrown))
-      this.callHook('request', { method, target, endpoint, status: 0, durationMs, attempt, error })
-      throw thrown
-    }
-  }
-}
-
-/** Resolves to the promise's result, or to false as soon as the signal aborts. */
-async function unlessAborted(outcome: Promise<boolean>, signal: AbortSignal | undefined): Promise<boolean> {
-  const aborted = Promise.withResolvers<boolean>()
-  using _listener = signal && addAbortListener(signal, () => aborted.resolve(false))
-  return await Promise.race([outcome, aborted.promise])
-}
-
-function isRead({ method }: Request): boolean {
-  return method === 'GET' || method === 'HEAD'
 }

@@ -190,3 +190,7 @@ function tooLargeError(request: Request): ClientError {
     },
   )
 }
+
+export function isRead({ method }: Request): boolean {
+  return method === 'GET' || method === 'HEAD'
+}

@@ -30,7 +30,7 @@ const PASSWORD = {
     ...closedObject({ password: { ...TEXT, minLength: 1, $comment: 'must not be empty' } }, 'password'),
   },
   response: {
-    200: responseOf('It counts from now on.', ['Message']),
+    200: responseOf('The new password takes effect immediately.', ['Message']),
     ...errorResponses('Refusal', 400, 401, 403, 409, 413, 500, 503),
   },
 }

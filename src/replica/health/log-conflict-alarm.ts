@@ -31,7 +31,7 @@ export class LogConflictAlarm {
       case 'rejectedLeader':
         return (
           `member ${other} leads, but lacks entries that are committed here, up to index ${index}: its disk lost them. This member keeps ` +
-          'them and follows no leader. Copy what is missing from its keys, then remove it from the cluster and add it again'
+          'them and follows no leader. Copy the missing keys from this member to the cluster, then remove this member and add it again'
         )
       case 'missingEntries':
         return (

@@ -31,7 +31,7 @@ export interface DiskWriteBuilderParts {
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
   /** Returns whether free disk space is low. */
-  readonly isDiskShort: (() => boolean) | undefined
+  readonly isDiskSpaceLow: (() => boolean) | undefined
 }
 
 const NO_ENTRIES: readonly Entry[] = []
@@ -79,7 +79,7 @@ export class DiskWriteBuilder {
   }
 
   #trim(metadata: LogMetadataChanges): void {
-    const { raft, retention, checkpoints, isDiskShort: isDiskSpaceLow } = this.#parts
+    const { raft, retention, checkpoints, isDiskSpaceLow } = this.#parts
     const dueIndex = retention.takeTrimIndex(raft.retainAfterIndex, checkpoints.savedIndex, isDiskSpaceLow?.())
     // After a full checkpoint that repaired damage, the log is trimmed as far as possible, since it may be damaged too.
     const index = Math.max(dueIndex ?? 0, checkpoints.fullIndex)

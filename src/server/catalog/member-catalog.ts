@@ -8,7 +8,8 @@
 import { META_NAME } from '../../catalog/layouts/services.ts'
 import type { CatalogListener, CatalogPort } from '../../http/consul/ports.ts'
 import type { Event } from '../../store/events/event.ts'
-import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
+import type { StoreObserver } from '../../store/ports.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { type CatalogBudget, ServiceEntry } from './service-entry.ts'
 import {

@@ -79,15 +79,15 @@ describe('an initial member with an empty data directory', () => {
       running([entry('b')], {}, { clusterId: 'c2', bindings: { disks: {}, isForced: true } }),
       'wait',
     ],
-    ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'pledge'],
+    ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'saveProgress'],
   ])('does not bootstrap after contacting %s, and remembers only conclusive replies', (_, answer, later) => {
     const empty: PeerProbeResult = {
       url: 'http://c',
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
     }
-    const { kind, application } = decided([empty, answer])
+    const { kind, progress } = decided([empty, answer])
     expect(kind).toMatch(/wait|rejected/)
-    expect(decided([empty], {}, undefined, application).kind).toBe(later)
+    expect(decided([empty], {}, undefined, progress).kind).toBe(later)
   })
 
   test('does not count initial members that were started with different flags', () => {
@@ -151,7 +151,7 @@ describe('a member that joins an existing cluster', () => {
   ])('is rejected when no peer responds or its flags do not match the member list (case %#)', (answers, said) => {
     expect(decided(answers, EXISTING)).toMatchObject({
       code: 'MUSTER_JOIN_FAILED',
-      sentence: expect.stringMatching(said),
+      message: expect.stringMatching(said),
     })
   })
 
