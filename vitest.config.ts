@@ -1,5 +1,5 @@
 /**
- * Which tests run when. A file's folder and name decide; CONTRIBUTING.md has the table.
+ * Which tests run when. A file's folder and suffix decide; CONTRIBUTING.md has the table.
  */
 
 import { defineConfig } from 'vitest/config'
@@ -7,23 +7,16 @@ import { sized } from './tests/support/search.ts'
 
 /** Tests of real processes, of other programs and of the tree itself. */
 const GATE_FOLDERS = 'tests/{clients,console,diff,e2e,examples,monitoring,tidy}/**'
+/** In `npm test`, although the file is in one of those folders. */
 const QUICK = 'tests/**/*.quick.test.ts'
+/** In `npm test`, in a process of its own: it counts fake timers, measures CPU time or depends on a module's state. */
+const ISOLATED = 'tests/**/*.isolated.test.ts'
+/** Needs only Node.js, but costs too much for `npm test`. */
+const INTEGRATION = 'tests/**/*.integration.test.ts'
 const LONG = 'tests/**/*.long.test.ts'
-/** Quick tests that need a process of their own. */
-const ISOLATED = [
-  // The tool's hints depend on how its process has connected so far.
-  'tests/bin/{connection,tls-failures}.test.ts',
-  // It bounds the CPU time of a loop that takes seven times as long without V8's last compiler.
-  'tests/server/tls/client-hello.test.ts',
-  // They count fake timers, and what an earlier file has started may still set one.
-  'tests/client/coordination/session.test.ts',
-  'tests/http/keys/fan-out.test.ts',
-  'tests/server/clients/renewal-batcher.test.ts',
-  'tests/server/cluster/removal.test.ts',
-  'tests/server/start/catch-up.test.ts',
-  'tests/server/start/publish.test.ts',
-  'tests/server/start/unpacking.test.ts',
-]
+
+/** V8's optimizing compiler costs more CPU than short tests get back. */
+const SHORT_TESTS = { execArgv: sized(['--max-opt=2'], []), testTimeout: sized(60_000, 600_000) }
 
 export default defineConfig({
   test: {
@@ -50,19 +43,18 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['tests/**/*.test.ts'],
-          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG, ...ISOLATED],
-          // V8's last compiler costs more CPU than such short tests get back.
-          execArgv: sized(['--max-opt=2'], []),
-          testTimeout: sized(60_000, 600_000),
+          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, ISOLATED, INTEGRATION, LONG],
+          ...SHORT_TESTS,
         },
       },
-      { extends: true, test: { name: 'quick-isolated', include: ISOLATED, isolate: true, testTimeout: 60_000 } },
+      { extends: true, test: { name: 'quick-isolated', include: [ISOLATED], isolate: true, testTimeout: 60_000 } },
+      { extends: true, test: { name: 'integration', include: [INTEGRATION], ...SHORT_TESTS } },
       {
         extends: true,
         test: {
           name: 'gate',
           include: [`${GATE_FOLDERS}/*.test.ts`],
-          exclude: [QUICK, LONG],
+          exclude: [QUICK, INTEGRATION, LONG],
           testTimeout: sized(300_000, 3_600_000),
           // These keep two cores busy. With more, leaders miss their heartbeats.
           maxWorkers: sized(3, 2),

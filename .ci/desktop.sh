@@ -70,6 +70,7 @@ stage_test() {
 
   served=$(served_so_far)
   report=$desktop/report.json counted "${offline[@]}" npm test --
+  report=$desktop/report.json counted "${offline[@]}" npm exec --no -- vitest run --project integration
   own_step 'the tests have left that member alone' has_served_nobody_since "$served"
   kill $member && wait $member
 

@@ -1,5 +1,5 @@
 /**
- * Fuzzes the `.env` parser against the dotenv package and against our own exporter. tests/agents/apply/shells.test.ts compares with real
+ * Fuzzes the `.env` parser against the dotenv package and against our own exporter. tests/agents/apply/shells.integration.test.ts compares with real
  * shells.
  */
 import assert from 'node:assert/strict'

@@ -8,7 +8,7 @@ const SYSTEM = 'src/disk/system-files.ts'
 const LOG_TEST = 'tests/disk/wal/log.test.ts'
 const RECOVER_TEST = 'tests/disk/wal/recover.test.ts'
 const SYNCED_TEST = 'tests/disk/synced.test.ts'
-const MODEL_TEST = 'tests/disk/storage.test.ts'
+const MODEL_TEST = 'tests/disk/storage.integration.test.ts'
 
 export const DISK_BUGS: readonly Bug[] = [
   {
@@ -97,6 +97,6 @@ export const DISK_BUGS: readonly Bug[] = [
     find: 'stateMetadata.appliedIndex >= savedIndex',
     put: 'stateMetadata.appliedIndex >= 0',
     risks: 'data',
-    test: 'tests/server/health/scrub.test.ts',
+    test: 'tests/server/health/scrub.integration.test.ts',
   },
 ]

@@ -144,7 +144,7 @@ const SENT_SNAPSHOTS: readonly Bug[] = [
     find: '++this.#lastGeneration, blocks',
     put: 'Math.max(1, this.#lastGeneration), blocks',
     risks: 'data',
-    seenToo: 'tests/sim/scenarios.test.ts',
+    seenToo: 'tests/sim/scenarios.integration.test.ts',
   },
   {
     name: 'a snapshot is sent in a term that cannot know what it shows',

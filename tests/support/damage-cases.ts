@@ -1,7 +1,7 @@
 /**
  * The expected results of corrupting the files of a stopped or running member.
  *
- * Creates the directories to corrupt, derives a case from a seed, and checks the result. `tests/disk/damage.test.ts` decides which seeds
+ * Creates the directories to corrupt, derives a case from a seed, and checks the result. `tests/disk/damage.integration.test.ts` decides which seeds
  * run, and in which process.
  */
 import { cp } from 'node:fs/promises'

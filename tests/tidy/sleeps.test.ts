@@ -16,7 +16,7 @@ const PAUSES = {
     'faults/plain-reads.ts': 1,
     'faults/transfers.ts': 1,
     'faults/workload.ts': 1,
-    'server/health/compared-cluster.test.ts': 1,
+    'server/health/compared-cluster.integration.test.ts': 1,
     'support/fence-contender.ts': 4,
     'support/probe.ts': 1,
     'support/steady-load.ts': 1,
@@ -31,7 +31,7 @@ const PAUSES = {
     'support/fence-rig.ts': 3,
   },
   'until an expiration time that the server has stated': { 'diff/due.ts': 1 },
-  'on fake timers': { 'client/coordination/session.test.ts': 1 },
+  'on fake timers': { 'client/coordination/session.isolated.test.ts': 1 },
 }
 
 test('no test sleeps for a fixed time, apart from the listed exceptions', () => {

@@ -1,7 +1,7 @@
 /**
  * Computes the memory that nodes take from their sizes, instead of measuring the heap.
  *
- * The sizes are those of V8 on a 64-bit machine, and `tests/store/tree/footprint.test.ts` checks them against the real heap. Unlike the
+ * The sizes are those of V8 on a 64-bit machine, and `tests/store/tree/footprint.integration.test.ts` checks them against the real heap. Unlike the
  * heap size, which includes garbage, this figure is known before a write is applied, is equal on all members, and falls with a delete.
  * `keyspace.ts` keeps the total, and `server/health/memory-rules.ts` sets the limits.
  */

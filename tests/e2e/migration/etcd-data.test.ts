@@ -1,6 +1,6 @@
 /**
  * Tests `muster export` and `muster import` on the data directory of a real etcd 3.4, without a running etcd (see
- * `tests/disk/etcd/recorded.test.ts`).
+ * `tests/disk/etcd/recorded.integration.test.ts`).
  */
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'

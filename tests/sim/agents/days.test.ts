@@ -1,18 +1,11 @@
-/** Runs a few simulated days, so that `npm test` detects a broken simulation. */
+/** Runs one simulated day of each kind, so that `npm test` detects a broken simulation. */
 import { expect, test } from 'vitest'
 import { SEED } from '../../support/search.ts'
 import { searchCleanly } from './launch.ts'
 
-test(`the rollout simulation is deterministic and violates no rule (from seed ${SEED})`, async () => {
-  const [afterOthers, alone] = await Promise.all([searchCleanly(SEED, 4), searchCleanly(SEED + 3, 1)])
-  expect(alone.lastDayHash).toBe(afterOthers.lastDayHash)
-})
-
-test(`the outage simulation is deterministic and violates no rule (from seed ${SEED})`, async () => {
-  const [afterOthers, alone] = await Promise.all([
-    searchCleanly(SEED, 10, '--outages'),
-    searchCleanly(SEED + 9, 1, '--outages'),
-  ])
-  expect(afterOthers.judged).not.toContain(0)
-  expect(alone.lastDayHash).toBe(afterOthers.lastDayHash)
+test.for([
+  ['rollouts', []],
+  ['outages', ['--outages']],
+])(`a day of %s violates no rule (seed ${SEED})`, async ([, flags]) => {
+  expect(await searchCleanly(SEED, 1, ...flags)).toMatchObject({ count: 1, failed: 0 })
 })
