@@ -12,7 +12,7 @@ import { MUSTERD } from '../support/commands.ts'
 import { namespaceOf } from './network.ts'
 import { peerAddress, wireAddress } from './wires.ts'
 
-/** `/run` is private to this run; see `faults.test.ts`. */
+/** `/run` is private to this run; see `faults.long.test.ts`. */
 const FOLDER = '/run/muster'
 /** Room for the history and the log that a run writes, several times over. */
 const DISK_MIB = 512

@@ -194,7 +194,7 @@ describe("elections after the leader's process exits", () => {
       raft.tick()
       if (turns(raft).some((ready) => messagesOf(ready, 'preVote').length > 0)) asked.push(tick)
     }
-    // At once, as the draw is 0; then every goneTicksMax ticks; and after electionTicks of them as ever.
+    // At once, as the draw is 0; then every leaderGoneTicksMax ticks; and after electionTicks of them as ever.
     expect(asked).toEqual([1, 4, 7, 10, 20])
   })
 

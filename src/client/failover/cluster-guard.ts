@@ -121,7 +121,7 @@ export class ClusterGuard {
    * same URL may reach another server: containers reuse addresses, and a name may have several.
    *
    * @param timeoutMs 0 if the caller enforces its own timeout.
-   * @throws OtherClusterError; IdentityRefused; a connection error.
+   * @throws OtherClusterError; IdentityRefusedError; a connection error.
    */
   async check(origin: string, socket: Duplex, timeoutMs: number): Promise<void> {
     const onTimeout = (): void => void socket.destroy(connectTimeout(timeoutMs))

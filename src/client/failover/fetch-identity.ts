@@ -15,7 +15,7 @@ const ERROR_BODY_CHARS_MAX = 4096
 
 /**
  * Requests the cluster identity over the socket, without a login. The socket stays open for the real request.
- * @throws IdentityRefused, or a connection error.
+ * @throws IdentityRefusedError, or a connection error.
  */
 export async function fetchIdentity(origin: string, socket: Duplex): Promise<ClusterIdentity> {
   const headers = { host: new URL(origin).host, connection: 'keep-alive', [IDENTIFY_HEADER]: 'true' }

@@ -159,7 +159,7 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
   const engine = await FakeEngine.start()
   onTestFinished(() => engine.stop())
   engine.run({ name: 'cache', ports: { '6379/tcp': 6379 }, env: [`SERVICE_PASSWORD=${PRIVATE}`] })
-  const variablesOf = {
+  const parseEnvAttrs = {
     HOSTILE,
     STORED,
     PRIVATE,
@@ -173,7 +173,7 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
   const start = (line: string) => {
     const words = line
       .split(' ')
-      .map((word) => word.replace(/HOSTILE|STORED|PRIVATE|\$[A-Z]+/g, (name) => variablesOf[name]))
+      .map((word) => word.replace(/HOSTILE|STORED|PRIVATE|\$[A-Z]+/g, (name) => parseEnvAttrs[name]))
     const argv = [MUSTER, ...options, ...words]
     // `script` gives the command a session of its own, and agents outlive a hangup.
     const [program, args] = onTerminal
