@@ -1,5 +1,5 @@
 /** Checks that source files are small, state their purpose, are used, and contain no leftover work markers. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ROOT, sources, valueExports } from './sources.ts'
@@ -88,16 +88,15 @@ test('no test mocks or resets modules, which would leak into the next test file'
   const found = sources('tests').filter(({ text }) => /\bvi\.(mock|doMock|resetModules)\(/.test(text))
   expect(
     found.map(({ path }) => path),
-    'use vi.spyOn, or list the file as ISOLATED in vitest.config.ts',
+    'use vi.spyOn',
   ).toEqual([])
 })
 
 test('a test file that counts fake timers runs in its own process', () => {
-  const config = readFileSync(join(ROOT, 'vitest.config.ts'), 'utf8')
   const shared = sources('tests')
-    .filter(({ path, text }) => /\bvi\.getTimerCount\(/.test(text) && !config.includes(`'${path}'`))
+    .filter(({ path, text }) => /\bvi\.getTimerCount\(/.test(text) && !path.endsWith('.isolated.test.ts'))
     .map(({ path }) => path)
-  expect(shared, 'list the file as ISOLATED in vitest.config.ts').toEqual([])
+  expect(shared, 'give the file the suffix .isolated.test.ts').toEqual([])
 })
 
 test('no test asserts an upper limit on wall time or generates its own random seed', () => {

@@ -25,7 +25,7 @@ const HOSTILE = '$(touch ran)\x1b]0;title\x07\x9b2J'
 const HUGE_MS = 600_000
 
 /**
- * In this order each of them works. In a line, `HOSTILE`, `STORED` and `PRIVATE` stand for those texts, and `$NAME` for what `parseEnvAttrs` gives.
+ * In this order each of them works. In a line, `HOSTILE`, `STORED` and `PRIVATE` stand for those texts, and `$NAME` for what `variablesOf` gives.
  *
  * - `shows`: it is asked for the stored value.
  * - `local`: it needs no current data, and may succeed at a stale member.
@@ -159,7 +159,7 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
   const engine = await FakeEngine.start()
   onTestFinished(() => engine.stop())
   engine.run({ name: 'cache', ports: { '6379/tcp': 6379 }, env: [`SERVICE_PASSWORD=${PRIVATE}`] })
-  const parseEnvAttrs = {
+  const variablesOf = {
     HOSTILE,
     STORED,
     PRIVATE,
@@ -173,7 +173,7 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
   const start = (line: string) => {
     const words = line
       .split(' ')
-      .map((word) => word.replace(/HOSTILE|STORED|PRIVATE|\$[A-Z]+/g, (name) => parseEnvAttrs[name]))
+      .map((word) => word.replace(/HOSTILE|STORED|PRIVATE|\$[A-Z]+/g, (name) => variablesOf[name]))
     const argv = [MUSTER, ...options, ...words]
     // `script` gives the command a session of its own, and agents outlive a hangup.
     const [program, args] = onTerminal
