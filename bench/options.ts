@@ -59,7 +59,7 @@ const FLEET_SECONDS_MAX = 86_400
 /** Printed for --help. */
 export const HELP = `npm run bench -- [options]
 
-  --rounds N        alternations of all contenders; medians are shown (3)
+  --rounds N        how often each server is measured, in turn; medians are shown (3)
   --seconds S       of load for one measurement (5)
   --fleet N         thousands of instances in the row fleet (15 for each core, up to 100)
   --fleet-seconds S for which the fleet runs (600)
@@ -87,7 +87,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
       only: { type: 'string' },
       against: { type: 'string' },
       subject: { type: 'string', default: 'muster' },
-      isQuick: { type: 'boolean', default: false },
+      quick: { type: 'boolean', default: false },
       json: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
       list: { type: 'boolean', default: false },
@@ -95,7 +95,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
   })
   if (values.help) return 'help'
   if (values.list) return 'list'
-  const { isQuick } = values
+  const { quick: isQuick } = values
   const defaults = isQuick ? QUICK_WORKLOAD : FULL_WORKLOAD
   const seconds = parsePositiveInteger('--seconds', values.seconds ?? String(defaults.seconds), SECONDS_MAX)
   const fleetSeconds = parsePositiveInteger(

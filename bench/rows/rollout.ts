@@ -8,7 +8,7 @@ import type { Socket } from 'node:net'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
-import { PathFollower } from '../../src/agents/render/follower.ts'
+import { PathWatcher } from '../../src/agents/render/follower.ts'
 import { RolloutGroup } from '../../src/agents/rollout/group.ts'
 import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
 import { Supervisor } from '../../src/agents/supervisor/supervisor.ts'
@@ -77,9 +77,7 @@ async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu:
   const signal = AbortSignal.timeout(WAIT_MS_MAX)
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
-    const follower = stack.adopt(new PathFollower(new DocumentSource(own, SILENT_LOG), SILENT_LOG), (one) =>
-      one.close(),
-    )
+    const follower = stack.adopt(new PathWatcher(new DocumentSource(own, SILENT_LOG), SILENT_LOG), (one) => one.close())
     const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
     const options = { ...times, client: own, group, name: `copy${at}`, batchFraction: 0.25, live: [], log: SILENT_LOG }
     await follower.follow(new Set([prefix]))

@@ -15,7 +15,7 @@ export interface StateOrigin {
 }
 
 /** Explains to the operator why `after` does not continue `before`. Returns undefined if it does. */
-export function describeDiscontinuity(before: StateOrigin, after: StateOrigin): string | undefined {
+export function describeHistoryMismatch(before: StateOrigin, after: StateOrigin): string | undefined {
   if (before.clusterId !== after.clusterId)
     return `the cluster id changed from ${before.clusterId} to ${after.clusterId}`
   if (after.index < before.index) return `the index went back from ${before.index} to ${after.index}`

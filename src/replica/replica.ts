@@ -37,7 +37,7 @@ import { Requests } from './requests/requests.ts'
 import { type ReplicaWriteResult, RequestWaiters } from './requests/waiters.ts'
 import { Checkpoints } from './saving/checkpoints.ts'
 import { Flusher } from './saving/flusher.ts'
-import { IndexSteps } from './saving/index-steps.ts'
+import { StoreIndexSteps } from './saving/index-steps.ts'
 import { LogRetention } from './saving/log-retention.ts'
 
 export class Replica implements PeerEvents {
@@ -106,7 +106,7 @@ export class Replica implements PeerEvents {
     this.#inbox = new ReplicaInbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.largeWrites)
     const expirer = new Expirer()
-    const indexSteps = new IndexSteps()
+    const indexSteps = new StoreIndexSteps()
     this.#leaderCommands = new LeaderCommands({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
     this.#applier = new Applier({ id, waiters, expirer, retention, members, changes, indexSteps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }

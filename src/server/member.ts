@@ -77,7 +77,7 @@ export async function assembleMember(
   const peerServer = buildPeerServer(context, replication, health, reporter)
   const catalog = new MemberCatalog(replica.store, {
     spareBytes: memorySharesOf(context.memoryBytes).catalog,
-    onIncomplete: health.truncationWarning.reportIncomplete,
+    onTruncated: health.truncationWarning.reportIncomplete,
   })
   const keyIndexes = new KeyIndexes(replica.store)
   const http = buildHttpServer(context, {
@@ -91,7 +91,7 @@ export async function assembleMember(
     catalog,
     store: replica.store,
     freshness: health.freshness,
-    onIncomplete: () => health.truncationWarning.reportIncomplete('dns'),
+    onTruncated: () => health.truncationWarning.reportIncomplete('dns'),
   })
   const optionReconciler = new OptionReconciler(context, replica, data.folderMatch)
   const clientStartup = new ClientStartup(context, {

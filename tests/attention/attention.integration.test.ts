@@ -127,7 +127,7 @@ test('lists a token from shortly before expiry until a week after, unless a newe
   expect(await listed(25 * DAY_MS)).toBe('')
 })
 
-test('limits the number of items and history searches, and reports what was omitted', async () => {
+test('the problem report has a bounded length and bounded history searches, and lists what it omitted', async () => {
   const client = connect()
   for (let n = 0; n <= ITEMS_MAX; n += 1) await client.set(`/services/a "${n}"/_meta/1`, record('critical'))
   for (let n = 0; n <= SEARCHES_MAX; n += 1) await client.mkdir(`/services/empty-${n}`)

@@ -55,7 +55,7 @@ describe.for([false, true])('a different cluster at a configured endpoint (lean:
     expect(await read()).toBe('other')
   })
 
-  test('if seen alongside the original cluster, gets no writes in a short outage but is used after a long one', async () => {
+  test('if it responded while the original cluster was up, is used only after a long outage, not a short one', async () => {
     vi.useFakeTimers({ toFake: ['performance'] })
     onTestFinished(() => vi.useRealTimers())
     const { a, b, client, read } = await start()
@@ -68,7 +68,7 @@ describe.for([false, true])('a different cluster at a configured endpoint (lean:
   })
 })
 
-test('two short outages do not add up to a switch to a different cluster', async () => {
+test('the wait before another cluster is accepted starts anew with each outage', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
   let answer: object | undefined

@@ -37,7 +37,7 @@ test('a valid store size limit is passed on, and an invalid one is omitted', asy
   expect(heard).toEqual([{ ...OWN, storeLimit: 4096 }, OWN, OWN, OWN].map((vitals) => ['a', vitals]))
 })
 
-test('a known write allowance is passed on, and an unknown one is omitted', async () => {
+test("a peer's low-disk write restriction is passed on if its value is known, and omitted otherwise", async () => {
   const { heard, url } = await telling(true)
   for (const allowance of ['deletes', 'newer']) await askerOf(url).exchangeVitals({ ...OWN, allowance }, 2_000)
   expect(heard).toEqual([{ ...OWN, allowance: 'deletes' }, OWN].map((vitals) => ['a', vitals]))

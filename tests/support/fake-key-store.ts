@@ -72,7 +72,7 @@ export class FakeKeyStore implements KeyStore {
       const value = this.keys.get(path)
       const permanent = this.permanent.has(path)
       this.#set(path, value, ttl)
-      return { value: value ?? '', directory: value === undefined, permanent, wasValueErased: false }
+      return { value: value ?? '', directory: value === undefined, permanent, clearedValue: false }
     })
   }
 

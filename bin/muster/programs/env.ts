@@ -4,7 +4,7 @@ import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathFollower } from '../../../src/agents/render/follower.ts'
+import { PathWatcher } from '../../../src/agents/render/follower.ts'
 import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/key-source.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
@@ -132,7 +132,7 @@ async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly 
     await onChange(env.readOnce(keys))
     return await supervisor.done
   }
-  const follower = new PathFollower(source, log)
+  const follower = new PathWatcher(source, log)
   await follower.follow(new Set(prefixes))
   env.follow(follower, group?.attach(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.shutdownSignal)
   const status = await supervisor.done

@@ -11,7 +11,7 @@ import type { Command } from 'commander'
 import { loginName } from '../../../src/agents/login.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathFollower } from '../../../src/agents/render/follower.ts'
+import { PathWatcher } from '../../../src/agents/render/follower.ts'
 import { findLivePath } from '../../../src/agents/rollout/versioned-keys.ts'
 import { ProgramConfiguration } from '../../../src/agents/run/configuration.ts'
 import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
@@ -162,7 +162,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   if (templateDirectory !== undefined)
     await templates?.followTemplates(templateDirectory, source, programConfig, options)
   else {
-    const follower = stack.adopt(new PathFollower(source, log), (one) => one.close())
+    const follower = stack.adopt(new PathWatcher(source, log), (one) => one.close())
     await follower.follow(new Set(prefixes))
     programConfig.attach(follower, prefixes)
   }

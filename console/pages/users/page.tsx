@@ -14,7 +14,7 @@ import { cluster, isReadOnly, logIn, loginVersion, user } from '../../state.ts'
 import { type AuthState, changeOwnPassword, readAuthState } from './auth-api.ts'
 import { AuthSwitch } from './auth-switch.tsx'
 import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
-import { PathCheck } from './path-check.tsx'
+import { PermissionTester } from './path-check.tsx'
 import { Roles } from './roles.tsx'
 import { Tokens } from './tokens.tsx'
 import { Users } from './users.tsx'
@@ -81,7 +81,7 @@ export function UsersPage() {
             </div>
             <div class="column">
               <Roles auth={current.auth} onChange={reload} />
-              <PathCheck auth={current.auth} />
+              <PermissionTester auth={current.auth} />
             </div>
           </div>
         </>

@@ -25,7 +25,7 @@ const OPERATIONS = [
 /** The maximum number of user names offered as autocomplete suggestions. */
 const SUGGESTIONS_MAX = 200
 
-export function PathCheck({ auth }: { readonly auth: AuthState }) {
+export function PermissionTester({ auth }: { readonly auth: AuthState }) {
   const name = useSignal(ownName.peek() ?? '')
   const path = useSignal('')
   const listId = useId()

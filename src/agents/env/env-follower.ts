@@ -8,7 +8,7 @@ import { Debounce } from '../render/debounce.ts'
 import type { DebounceWait } from '../render/duration.ts'
 import { RenderError } from '../render/errors.ts'
 import type { Snapshot } from '../render/feed.ts'
-import type { PathFollower } from '../render/follower.ts'
+import type { PathWatcher } from '../render/follower.ts'
 import type { KeyConsumer, KeySource } from '../render/key-source.ts'
 import { LastGoodKeys } from '../render/last-good.ts'
 import type { StateCache } from '../state-cache.ts'
@@ -76,7 +76,7 @@ export class EnvFollower implements KeyConsumer {
   }
 
   /** Runs until the signal aborts. @param follower Must already follow the prefixes. */
-  follow(follower: PathFollower, keys: KeySource, signal: AbortSignal): void {
+  follow(follower: PathWatcher, keys: KeySource, signal: AbortSignal): void {
     if (signal.aborted) return
     const { prefixes, wait } = this.#options
     this.#checkNow = () =>

@@ -85,7 +85,7 @@ export function createKeyStore(client: KeyStoreClient, timeoutMs: number | (() =
           value,
           directory,
           permanent,
-          wasValueErased: !directory && value === '' && (prevNode?.value ?? '') !== '',
+          clearedValue: !directory && value === '' && (prevNode?.value ?? '') !== '',
         }
       } catch (error) {
         if (isNotFoundError(error)) return undefined

@@ -69,7 +69,7 @@ export class InstancePublisher {
   #initialCheck: Promise<void> | undefined
   #isInheritingHealth = false
   /** The previous agent's keys could not be read. Until a check has run, the instance is then not published as critical. */
-  #mayBeListed = false
+  #isPreviousHealthUnknown = false
 
   /**
    * @param drained Whether the instance starts out drained.
@@ -275,7 +275,10 @@ export class InstancePublisher {
     void this.#registration.close(false, 0)
     void this.#storedDrain.close()
     this.#id = this.#service.fallbackId ?? this.#id
-    this.#context.log.info({}, `another address has the default id: announcing ${describeInstance(this.#instance)}`)
+    this.#context.log.info(
+      {},
+      `an instance at another address has the default id: announcing ${describeInstance(this.#instance)}`,
+    )
     this.#lastPublishedJson = undefined
     this.#registration = new Registration(this.#context)
     this.#storedDrain = new StoredDrain(this.#instance, this.#context, () => this.#update())
@@ -289,7 +292,7 @@ export class InstancePublisher {
     const wasHealthy = await storeSemaphore
       .run(() => wasHealthyBefore(store, instance, keys, this.#shutdown.signal))
       .catch(() => undefined)
-    this.#mayBeListed = wasHealthy === undefined
+    this.#isPreviousHealthUnknown = wasHealthy === undefined
     this.#isInheritingHealth = false
     this.#initialCheck = undefined
     if (this.#closed) return
@@ -353,7 +356,12 @@ export class InstancePublisher {
    */
   #publish(): void {
     if (this.#initialCheck !== undefined || !this.#storedDrain.hasBeenRead) return
-    if (this.#mayBeListed && this.#lastPublishedJson === undefined && this.#status === 'critical' && !this.#diagnosis)
+    if (
+      this.#isPreviousHealthUnknown &&
+      this.#lastPublishedJson === undefined &&
+      this.#status === 'critical' &&
+      !this.#diagnosis
+    )
       return
     const { exposedPort } = this.#service
     const instance: ServiceInstance = {

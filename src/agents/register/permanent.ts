@@ -57,7 +57,7 @@ function keysFor(instance: ServiceInstance, settings: RegistrationSettings): Ret
   const isFindable = settings.layouts.some((layout) => layout === 'registrator' || layout === 'json')
   if (isFindable && keys.every(({ kind }) => kind === 'instance')) return keys
   throw badSettingsError(
-    'a permanent registration needs the layout registrator or json, and may add only those of SkyDNS',
+    'a permanent registration needs the layout registrator or json, and may add only SkyDNS layouts',
   )
 }
 

@@ -28,7 +28,7 @@ export interface StoredKey {
 /** A key as returned by a refresh. */
 export interface RefreshedKey extends StoredKey {
   /** The refresh itself erased the value. etcd before 2.3 treats a refresh as a write of an empty value. */
-  readonly wasValueErased: boolean
+  readonly clearedValue: boolean
 }
 
 /** A store of keys with TTLs. Every method rejects with a `ClientError` if the request fails, or with the signal's reason. */

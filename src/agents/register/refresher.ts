@@ -91,7 +91,7 @@ export class Refresher {
     signal: AbortSignal,
   ): Promise<RefreshedKey | undefined> {
     if (this.#supportsRefresh || kind !== 'instance') return this.#store.refresh(path, ttl, signal)
-    return { value: '', directory: false, permanent: false, wasValueErased: true }
+    return { value: '', directory: false, permanent: false, clearedValue: true }
   }
 
   #handleRefreshed(key: RegistrationKey, found: RefreshedKey | undefined): void {
@@ -105,7 +105,7 @@ export class Refresher {
     if (kind !== 'instance' || (found.value === value && !found.directory)) return
     // Our refresh gave this hand-written value a TTL. Remember it as ours, or it would look like another agent's.
     if (found.permanent) this.#ownership.rememberValue({ ...key, value: found.value })
-    if (found.wasValueErased) this.#supportsRefresh = false
+    if (found.clearedValue) this.#supportsRefresh = false
     else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
     this.#written.set(path, { key, confirmed: false, possibleValues: [value] })
   }

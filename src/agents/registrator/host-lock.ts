@@ -102,7 +102,9 @@ export class HostLock {
     if (this.#running === undefined) return
     await this.#options.store
       .removeIfValue(this.#path, this.#value, AbortSignal.timeout(CLOSE_MS_MAX))
-      .catch((error: unknown) => this.#options.log.debug({ err: error }, 'the name is left to its TTL'))
+      .catch((error: unknown) =>
+        this.#options.log.debug({ err: error }, 'could not release the host lock; it will expire'),
+      )
   }
 
   async #keepAlive(): Promise<void> {
@@ -135,8 +137,8 @@ export class HostLock {
     if (!this.#isHeld && !(await this.isOurs(signal))) return store.claim(this.#path, this.#value, this.#ttl, signal)
     const found = await store.refresh(this.#path, this.#ttl, signal)
     if (found === undefined) return store.claim(this.#path, this.#value, this.#ttl, signal)
-    if (found.wasValueErased) await store.write(this.#path, this.#value, this.#ttl, signal)
-    return found.wasValueErased || found.value === this.#value
+    if (found.clearedValue) await store.write(this.#path, this.#value, this.#ttl, signal)
+    return found.clearedValue || found.value === this.#value
   }
 }
 

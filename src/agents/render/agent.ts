@@ -12,7 +12,7 @@ import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
-import { PathFollower } from './follower.ts'
+import { PathWatcher } from './follower.ts'
 import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from './key-source.ts'
 import { LastGoodKeys } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
@@ -37,7 +37,7 @@ export interface RenderAgentOptions {
 export class RenderAgent implements KeyConsumer {
   readonly lastGood: LastGoodKeys
   readonly #options: RenderAgentOptions
-  readonly #follower: PathFollower
+  readonly #follower: PathWatcher
   #jobs: readonly TemplateJob[] = []
   #groups: readonly FileGroup[] = []
   #broken: readonly BrokenResource[] = []
@@ -58,7 +58,7 @@ export class RenderAgent implements KeyConsumer {
   constructor(options: RenderAgentOptions) {
     this.#options = options
     this.lastGood = new LastGoodKeys(options.log, options.cache)
-    this.#follower = new PathFollower(options.source, options.log)
+    this.#follower = new PathWatcher(options.source, options.log)
   }
 
   get jobs(): readonly TemplateJob[] {

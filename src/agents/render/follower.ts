@@ -11,7 +11,7 @@ import type { Log } from '../../platform/logger.ts'
 import { Backoff } from './backoff.ts'
 import { type FeedSource, type FeedView, PathFeed, readSnapshot } from './feed.ts'
 
-export class PathFollower {
+export class PathWatcher {
   readonly #source: FeedSource
   readonly #log: Log
   #feeds: ReadonlyMap<string, PathFeed> = new Map()

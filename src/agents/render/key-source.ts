@@ -6,7 +6,7 @@
 import pMap from 'p-map'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { type FeedSource, readSnapshot, type Snapshot, snapshotOf } from './feed.ts'
-import type { PathFollower } from './follower.ts'
+import type { PathWatcher } from './follower.ts'
 
 /** The most concurrent reads. With more, a read could time out while it waits for a connection. */
 const READS_AT_ONCE = 16
@@ -23,7 +23,7 @@ export interface KeySource {
 /** Sits between the followed keys and their consumer. It decides which version of the keys the consumer gets, and when. */
 export interface RolloutGate {
   /** Returns the source from which the consumer must read its keys. Call this again when the paths change. */
-  attach(follower: PathFollower, paths: readonly string[], consumer: KeyConsumer): KeySource
+  attach(follower: PathWatcher, paths: readonly string[], consumer: KeyConsumer): KeySource
 }
 
 export interface KeyConsumer {
@@ -40,9 +40,9 @@ export interface KeyConsumer {
 }
 
 export class FollowedKeys implements KeySource {
-  readonly #follower: PathFollower
+  readonly #follower: PathWatcher
 
-  constructor(follower: PathFollower) {
+  constructor(follower: PathWatcher) {
     this.#follower = follower
   }
 

@@ -8,7 +8,7 @@
 import { trustedReason } from '../../platform/public-reason.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { DebounceWait } from '../render/duration.ts'
-import type { PathFollower } from '../render/follower.ts'
+import type { PathWatcher } from '../render/follower.ts'
 import type { GoodFiles } from '../render/good-files.ts'
 import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../render/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
@@ -57,7 +57,7 @@ export class RolloutGroup implements RolloutGate {
     options.supervisor.shutdownSignal.addEventListener('abort', () => void this.close())
   }
 
-  attach(follower: PathFollower, followed: readonly string[], consumer: KeyConsumer): KeySource {
+  attach(follower: PathWatcher, followed: readonly string[], consumer: KeyConsumer): KeySource {
     const { group, log } = this.#options
     const keys = new VersionedKeys(
       new FollowedKeys(follower),

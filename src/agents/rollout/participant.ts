@@ -33,7 +33,7 @@ import { withRetry } from './with-retry.ts'
 const LEAVE_MS_MAX = { withoutSlot: 1_000, withSlot: 5_000 } as const
 /** A participant of release 1.3.0 takes over from any coordinator whose id lacks this prefix. */
 const ID_PREFIX = '2-'
-/** The first program of a cohort waits this long for its version to be recorded, so that a pipeline can find every version that runs. */
+/** A cohort's first participant delays its program this long for its version to be stored, so that `muster apply --wait` sees that version. */
 const FIRST_STATE_WAIT_MS_MAX = 5_000
 const NOT_OWNED_CODES: readonly number[] = [ErrorCode.keyNotFound, ErrorCode.compareFailed]
 

@@ -10,7 +10,7 @@ import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
 import { EnvFollower } from '../env/env-follower.ts'
 import type { DebounceWait } from '../render/duration.ts'
-import type { PathFollower } from '../render/follower.ts'
+import type { PathWatcher } from '../render/follower.ts'
 import type { KeyConsumer, KeySource, RolloutGate } from '../render/key-source.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
@@ -73,7 +73,7 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
   }
 
   /** Call this once. @param paths The paths that the files use, and the prefixes. */
-  attach(follower: PathFollower, paths: readonly string[], files?: KeyConsumer): KeySource {
+  attach(follower: PathWatcher, paths: readonly string[], files?: KeyConsumer): KeySource {
     const { group, supervisor } = this.#options
     this.#files = files
     this.#areFilesReady = files === undefined

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import { isWithin } from '../../document/node.ts'
-import { describeDiscontinuity } from '../../platform/lineage.ts'
+import { describeHistoryMismatch } from '../../platform/lineage.ts'
 import type { GuestReadPatterns } from './exposure.ts'
 import { type ExportHeader, footerLine, headerLine, nodeLine } from './file-format.ts'
 import { readHeader } from './file-tree.ts'
@@ -81,5 +81,5 @@ export async function reasonNotToOverwrite(file: string, header: ExportHeader): 
   const old = await readHeader(file).catch(() => undefined)
   if (old === undefined) return `${file} was no export that this release reads`
   if (!isWithin(header.prefix, old.prefix)) return `the prefix changed from ${old.prefix} to ${header.prefix}`
-  return old.hidden && !header.hidden ? 'the new export may lack hidden keys' : describeDiscontinuity(old, header)
+  return old.hidden && !header.hidden ? 'the new export may lack hidden keys' : describeHistoryMismatch(old, header)
 }

@@ -10,7 +10,7 @@ import { ApiError, ClientError } from '../../client/errors.ts'
 import type { CallOptions } from '../../client/keys/key-options.ts'
 import { errorOf } from '../../client/transport/failures.ts'
 import type { Position } from '../../client/watch/history.ts'
-import { describeDiscontinuity } from '../../platform/lineage.ts'
+import { describeHistoryMismatch } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
 
 /** A plain client also implements this, and returns the local state of one member. */
@@ -54,7 +54,7 @@ export class QuorumReader implements ClusterReader {
     // A proxy may send the two requests to different members.
     if (result.index < index)
       throw noQuorumError(`${endpoint} is at index ${result.index}, and the cluster at ${index}`)
-    const why = before && describeDiscontinuity(before, result)
+    const why = before && describeHistoryMismatch(before, result)
     if (why !== undefined) {
       const message = `${endpoint} no longer has the cluster that this command began with: ${why}`
       throw new TransferError('MUSTER_TRANSFER_CLUSTER_REPLACED', message)

@@ -1,7 +1,7 @@
 /**
  * Finds the points in a series of snapshots where one cluster ends and another begins, from the headers alone.
  */
-import { describeDiscontinuity, type StateOrigin } from '../../platform/lineage.ts'
+import { describeHistoryMismatch, type StateOrigin } from '../../platform/lineage.ts'
 
 export interface NamedHeader {
   /** The snapshot's file name. */
@@ -29,11 +29,11 @@ export function findEarlierClusters(snapshots: readonly NamedHeader[]): readonly
   for (const next of snapshots) {
     const why =
       last &&
-      (describeDiscontinuity(last.header, next.header) ??
-        (lastWithIncarnation && describeDiscontinuity(lastWithIncarnation.header, next.header)))
+      (describeHistoryMismatch(last.header, next.header) ??
+        (lastWithIncarnation && describeHistoryMismatch(lastWithIncarnation.header, next.header)))
     if (last !== undefined && why !== undefined) {
       // Snapshots in between that record no incarnation may belong to either cluster.
-      const isInDoubt = lastWithIncarnation !== last && describeDiscontinuity(last.header, next.header) === undefined
+      const isInDoubt = lastWithIncarnation !== last && describeHistoryMismatch(last.header, next.header) === undefined
       if (lastWithIncarnation !== undefined && isInDoubt) earlier.push({ name: lastWithIncarnation.name, why })
       earlier.push({ name: last.name, why })
       lastWithIncarnation = undefined

@@ -4,7 +4,7 @@
  * The file gets its final name only once it is complete, synced, and has been read back as a restore would read it.
  */
 
-import { describeDiscontinuity } from '../../platform/lineage.ts'
+import { describeHistoryMismatch } from '../../platform/lineage.ts'
 import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import { DraftFile } from '../../platform/replace-file.ts'
 import { readContents, readSnapshotHeader, type SnapshotContents } from './contents.ts'
@@ -42,7 +42,7 @@ export async function saveSnapshotFile({
     const header = await readSnapshotHeader(path).catch(() => undefined)
     return header === undefined
       ? `${file} was no snapshot that this release reads`
-      : describeDiscontinuity(header, contents.header)
+      : describeHistoryMismatch(header, contents.header)
   })
   if (former !== undefined) onFormerCopyKept?.(former)
   return contents

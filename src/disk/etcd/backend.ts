@@ -120,7 +120,7 @@ class Bolt {
     const position = id * this.#pageBytes
     const header = await readAt(this.#file, position, HEADER_BYTES)
     const bytes = (header.readUInt32LE(OVERFLOW_AT) + 1) * this.#pageBytes
-    if (position + bytes > this.#fileBytes) throw new Error('a page reaches beyond its end')
+    if (position + bytes > this.#fileBytes) throw new Error('a page extends past the end of the file')
     return readAt(this.#file, position, bytes)
   }
 }

@@ -44,7 +44,7 @@ export async function changeAuthRecords(
 }
 
 /** For the routes of `/muster/v1`. @throws HttpError unless the change was made. */
-export function throwUnlessChanged(result: AuthChange | AuthRejection | 'failed'): void {
+export function throwIfRejected(result: AuthChange | AuthRejection | 'failed'): void {
   if (result === 'failed')
     throw new HttpError(500, 'the cluster has not confirmed the change: look whether it was made, and try again')
   if (result.kind === 'refused') throw new HttpError(result.status, result.message.replace(/^auth: /, ''))

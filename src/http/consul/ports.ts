@@ -42,7 +42,7 @@ export interface CatalogPort {
   /** Includes services that have no instances. */
   services(): Iterable<ListedService>
   /** Warns the operator that a response omitted tags, or did not fit into memory at all. */
-  onIncomplete(view: 'tags' | 'consul'): void
+  onTruncated(view: 'tags' | 'consul'): void
   /** @returns A function that unsubscribes. */
   listen(listener: CatalogListener): () => void
 }

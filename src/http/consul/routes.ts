@@ -61,7 +61,7 @@ const UNCONFIRMED = { status: 500, headers: [...TEXT_HEADERS, ...UNCONFIRMED_HEA
 
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
-  const deps = { ...context, bodies: new SharedBodies(context, () => context.catalog.onIncomplete('consul')) }
+  const deps = { ...context, bodies: new SharedBodies(context, () => context.catalog.onTruncated('consul')) }
   const services = new ServiceSubjects(context)
   const parseQuery = (request: FastifyRequest, filters: readonly FilterParam[]): ConsulQuery =>
     parseConsulQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)

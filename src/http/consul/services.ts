@@ -28,7 +28,7 @@ export class ServiceSubjects {
   subjectOf(path: string, listing: CatalogListing, query: ConsulQuery): QuerySubject {
     const { catalog, datacenter, member } = this.#deps
     const { name } = listing
-    const onTagsLeftOut = (): void => catalog.onIncomplete('tags')
+    const onTagsLeftOut = (): void => catalog.onTruncated('tags')
     const viewOf = (caller: Caller): SubjectView => {
       const access = serviceAccessOf(caller, catalog.directory)
       const isDenied = name !== undefined && !access.mayRead(name)

@@ -13,7 +13,7 @@ import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
 import { hashToken, newToken, tokenIdOf } from '../../auth/token-text.ts'
 import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
-import { changeAuthRecords, quorumReadOrThrow, throwUnlessChanged } from '../access/change-records.ts'
+import { changeAuthRecords, quorumReadOrThrow, throwIfRejected } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonTime } from '../keys/json.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -57,7 +57,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
     const queued = last.then(async () => {
       if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
-      throwUnlessChanged(await changeAuthRecords(context, request, { decide, needsAccessCommand: true }))
+      throwIfRejected(await changeAuthRecords(context, request, { decide, needsAccessCommand: true }))
     })
     last = queued.catch(() => {})
     await queued.finally(() => queueLimit.release(request.socket))
@@ -98,7 +98,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       const token = records.token(id)
       const decide = (): AuthDecision => decideTokenRevoke(records, id, member.wallNowMs())
       // An unknown token id must not write a log entry, which could raise the cluster's feature level.
-      if (token === undefined) throwUnlessChanged(decide())
+      if (token === undefined) throwIfRejected(decide())
       await change(request, decide)
       return tokenJson(token as Token)
     },
@@ -116,7 +116,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       return decision
     }
     await quorumReadOrThrow(request.permit)
-    throwUnlessChanged(decide())
+    throwIfRejected(decide())
     if (!body.dryRun && changes.length > 0) await change(request, decide)
     return { index: records.index, changes }
   })

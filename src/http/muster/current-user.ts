@@ -7,7 +7,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { ChangeRequest } from '../../auth/administration.ts'
 import { decideUserPut } from '../../auth/users.ts'
-import { changeAuthRecords, throwUnlessChanged } from '../access/change-records.ts'
+import { changeAuthRecords, throwIfRejected } from '../access/change-records.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { markStaleReads } from '../routing/reply.ts'
@@ -61,7 +61,7 @@ export async function currentUserRoutes(app: FastifyInstance, context: RouteCont
       decide: (hash) => decideUserPut(guard.records, user, input, hash),
       hash: (done) => guard.logins.hash(body.password, caller.address, done),
     }
-    throwUnlessChanged(await changeAuthRecords(context, request, change))
+    throwIfRejected(await changeAuthRecords(context, request, change))
     return { message: 'the password was changed' }
   })
 }

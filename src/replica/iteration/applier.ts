@@ -13,7 +13,7 @@ import type { Expirer } from '../leader/expirer.ts'
 import type { MemberChangeQueue } from '../membership/member-changes.ts'
 import type { ReplicaMembers } from '../membership/members.ts'
 import type { RequestWaiters } from '../requests/waiters.ts'
-import type { IndexSteps } from '../saving/index-steps.ts'
+import type { StoreIndexSteps } from '../saving/index-steps.ts'
 import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface ApplierParts {
@@ -21,7 +21,7 @@ export interface ApplierParts {
   readonly waiters: RequestWaiters
   readonly expirer: Expirer
   readonly retention: LogRetention
-  readonly indexSteps: IndexSteps
+  readonly indexSteps: StoreIndexSteps
   readonly members: Pick<ReplicaMembers, 'apply'>
   readonly changes: Pick<MemberChangeQueue, 'onApplied' | 'onSnapshotInstalled'>
   /** Term of the last entry applied before this process began. */

@@ -1,7 +1,7 @@
 /**
  * Builds the disk write of one iteration of the replica loop: the Raft core's batch, log metadata, log trimming and a checkpoint if one is
- * due. The log is never trimmed beyond the last checkpoint. In the metadata, `roster` is the stored name of the binding table
- * (`membership/binding-table.ts`).
+ * due. The log is never trimmed beyond the last checkpoint. In the metadata, `roster` is the stored name of the table that binds each
+ * member id to one data directory (`membership/binding-table.ts`).
  */
 import type { Raft } from '../../raft/raft.ts'
 import type { Ready } from '../../raft/ready.ts'
@@ -11,7 +11,7 @@ import type { LogMetadataChanges, LogWrite } from '../disk.ts'
 import type { ReplicaMembers } from '../membership/members.ts'
 import type { Checkpoints, PendingCheckpoint } from '../saving/checkpoints.ts'
 import type { Flusher } from '../saving/flusher.ts'
-import type { IndexSteps } from '../saving/index-steps.ts'
+import type { StoreIndexSteps } from '../saving/index-steps.ts'
 import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface DiskWrite extends LogWrite {
@@ -27,7 +27,7 @@ export interface DiskWriteBuilderParts {
   readonly store: StateMachine
   readonly members: ReplicaMembers
   readonly retention: LogRetention
-  readonly indexSteps: IndexSteps
+  readonly indexSteps: StoreIndexSteps
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
   /** Returns whether free disk space is low. */
@@ -82,7 +82,7 @@ export class DiskWriteBuilder {
     const { raft, retention, checkpoints, isDiskSpaceLow } = this.#parts
     const dueIndex = retention.takeTrimIndex(raft.retainAfterIndex, checkpoints.savedIndex, isDiskSpaceLow?.())
     // After a full checkpoint that repaired damage, the log is trimmed as far as possible, since it may be damaged too.
-    const index = Math.max(dueIndex ?? 0, checkpoints.fullIndex)
+    const index = Math.max(dueIndex ?? 0, checkpoints.fullCheckpointIndex)
     if (index <= this.#startIndex) return
     retention.dropTo(index)
     metadata.logStart = raft.compact(index)

@@ -44,7 +44,7 @@ export class Checkpoints {
   /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
   #savedIndex: Index
-  #fullIndex: Index = 0
+  #fullCheckpointIndex: Index = 0
 
   /**
    * @param logStartIndex The checkpoint read at startup may never have been synced, so the log is trimmed further only after the next one.
@@ -62,8 +62,8 @@ export class Checkpoints {
   }
 
   /** The index of the last full checkpoint, which is written after damage; 0 if there was none. */
-  get fullIndex(): Index {
-    return this.#fullIndex
+  get fullCheckpointIndex(): Index {
+    return this.#fullCheckpointIndex
   }
 
   /** Calls `done` when a checkpoint holds everything applied so far, or is deferred, since a member must be able to stop on a full disk. */
@@ -139,7 +139,7 @@ export class Checkpoints {
       return
     }
     this.#savedIndex = Math.max(this.#savedIndex, stateMeta.appliedIndex)
-    if (isFull) this.#fullIndex = stateMeta.appliedIndex
+    if (isFull) this.#fullCheckpointIndex = stateMeta.appliedIndex
     for (const done of waiting) done()
   }
 }

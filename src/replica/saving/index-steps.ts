@@ -19,7 +19,7 @@ export interface IndexStep {
 }
 
 /** Collects the steps. The list stays short, because every checkpoint syncs the log, and each synced write takes the list. */
-export class IndexSteps {
+export class StoreIndexSteps {
   #list: number[] | undefined
   #nextIndex: Index = 0
 

@@ -47,7 +47,7 @@ export interface MassExpiryParts extends HoldParts {
   /** The maximum number of instances to track. The services that were registered first take priority. */
   readonly leasesMax: number
   /** Called when a service cannot be tracked within `leasesMax`. */
-  readonly onIncomplete: () => void
+  readonly onTruncated: () => void
 }
 
 interface WatchedService {
@@ -89,7 +89,7 @@ export class MassExpiryMonitor {
       const renewals = before?.renewals ?? new RenewalTracker()
       const stats = renewals.scan(directory, this.#clockMs(), replica.store.history, leasesLeft)
       const shouldTrack = !renewals.isIdle || before?.stage !== undefined || stats?.obsoleteMarkers.length !== 0
-      if (stats === undefined) this.#parts.onIncomplete()
+      if (stats === undefined) this.#parts.onTruncated()
       else if (shouldTrack) {
         services.set(directory.key, before?.stats === stats ? before : { ...before, renewals, stats })
         leasesLeft -= renewals.size + LEASES_PER_SERVICE

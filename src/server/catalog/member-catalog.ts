@@ -11,7 +11,7 @@ import type { Event } from '../../store/events/event.ts'
 import type { StoreObserver } from '../../store/ports.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { Node } from '../../store/tree/node.ts'
-import { type CatalogBudget, ServiceEntry } from './service-entry.ts'
+import { type CatalogMemoryBudget, ServiceEntry } from './service-entry.ts'
 import {
   heartbeatTargetOf,
   idsIn,
@@ -49,8 +49,8 @@ export class MemberCatalog implements CatalogPort {
   /** Incremented whenever a service may have been added or removed. */
   structureVersion = 0
   readonly #store: StateMachine
-  readonly #initialBudget: Readonly<CatalogBudget>
-  #budget: CatalogBudget
+  readonly #initialBudget: Readonly<CatalogMemoryBudget>
+  #budget: CatalogMemoryBudget
   readonly #services = new Map<string, ServiceEntry>()
   readonly #dirty = new Map<string, DirtyService>()
   /**
@@ -80,7 +80,7 @@ export class MemberCatalog implements CatalogPort {
     onSnapshotInstalled: () => this.#readAll(),
   }
 
-  constructor(store: StateMachine, budget: Readonly<CatalogBudget>) {
+  constructor(store: StateMachine, budget: Readonly<CatalogMemoryBudget>) {
     this.#store = store
     this.#initialBudget = budget
     this.#budget = { ...budget }
@@ -104,8 +104,8 @@ export class MemberCatalog implements CatalogPort {
     return this.#refresh?.promise ?? Promise.resolve()
   }
 
-  onIncomplete(view: 'tags' | 'consul'): void {
-    this.#initialBudget.onIncomplete(view)
+  onTruncated(view: 'tags' | 'consul'): void {
+    this.#initialBudget.onTruncated(view)
   }
 
   indexOf(name: string): number {
@@ -150,10 +150,10 @@ export class MemberCatalog implements CatalogPort {
     const lastChanges = lastChangesIn(this.#store.history)
     this.#lastChanges = lastChanges
     this.#changed = undefined
-    this.#missingServiceIndex = Math.max(this.#missingServiceIndex, lastChanges.floorIndex)
-    this.#index = Math.max(this.#index, lastChanges.floorIndex)
-    this.#markDirty('', undefined, lastChanges.floorIndex)
-    this.#bulkMarkers.push(this.#markAllDirty(lastChanges.floorIndex))
+    this.#missingServiceIndex = Math.max(this.#missingServiceIndex, lastChanges.historyStartIndex)
+    this.#index = Math.max(this.#index, lastChanges.historyStartIndex)
+    this.#markDirty('', undefined, lastChanges.historyStartIndex)
+    this.#bulkMarkers.push(this.#markAllDirty(lastChanges.historyStartIndex))
   }
 
   *#markAllDirty(index: number): Generator<void, void, void> {
@@ -244,10 +244,10 @@ export class MemberCatalog implements CatalogPort {
     dirty.needsFullRead = false
     const { name } = service
     const directory = this.#directoryOf(name)
-    const floorIndex = this.#lastChanges?.floorIndex
-    if (floorIndex !== undefined) {
+    const historyStartIndex = this.#lastChanges?.historyStartIndex
+    if (historyStartIndex !== undefined) {
       for (const below of servicesBelow(name, directory)) {
-        this.#markDirty(below, undefined, floorIndex)
+        this.#markDirty(below, undefined, historyStartIndex)
         yield
       }
     }

@@ -17,11 +17,11 @@ import type { DerivedView } from '../health/view-warning.ts'
 const INSTANCES_MAX = 100_000
 
 /** The memory budget shared by all services. */
-export interface CatalogBudget {
+export interface CatalogMemoryBudget {
   /** The bytes left for the tables of tags, and for records that the tree no longer has. */
   spareBytes: number
   /** Called when a limit leaves a derived view of the catalog incomplete. */
-  readonly onIncomplete: (view: DerivedView) => void
+  readonly onTruncated: (view: DerivedView) => void
 }
 
 class InstanceEntry implements ListedInstance {
@@ -71,13 +71,13 @@ export class ServiceEntry implements ListedService {
    */
   directory: Node | undefined
   readonly #byId = new Map<string, InstanceEntry>()
-  readonly #budget: CatalogBudget
+  readonly #budget: CatalogMemoryBudget
   /** The number of instances with each tag. */
   #tags: Map<string, number> | 'tooMany' | undefined
   #tagBytes = 0
   #sorted: readonly InstanceEntry[] | undefined
 
-  constructor(name: string, index: number, budget: CatalogBudget) {
+  constructor(name: string, index: number, budget: CatalogMemoryBudget) {
     this.name = name
     this.index = index
     this.#budget = budget
@@ -128,7 +128,7 @@ export class ServiceEntry implements ListedService {
     const isRecovering = instance === undefined && address === undefined && record !== undefined
     if (isRecovering && before !== undefined && !isRoutable(before) && this.#retainStrings(before)) return false
     if (before === undefined && this.size >= INSTANCES_MAX) {
-      this.#budget.onIncomplete('catalog')
+      this.#budget.onTruncated('catalog')
       return false
     }
     if (before !== undefined) this.#releaseStrings(before)

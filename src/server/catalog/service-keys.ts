@@ -69,7 +69,7 @@ export function* idsIn(directory: Node | undefined): Generator<string, void, voi
 export interface LastChanges {
   readonly byName: ReadonlyMap<string, number>
   /** Applies to every service, unless `byName` has a later index. */
-  readonly floorIndex: number
+  readonly historyStartIndex: number
 }
 
 /**
@@ -79,12 +79,12 @@ export interface LastChanges {
 export function lastChangesIn(history: EventHistory): LastChanges {
   const byName = new Map<string, number>()
   // Consul clients treat index 0 as "do not wait".
-  let floorIndex = Math.max(1, history.memoryFrom - 1)
+  let historyStartIndex = Math.max(1, history.memoryFrom - 1)
   for (const event of history.inMemory()) {
     const target = targetOf(event)
     if (target === undefined) continue
-    if (target.id === undefined && isRemoval(event)) floorIndex = event.index
+    if (target.id === undefined && isRemoval(event)) historyStartIndex = event.index
     else byName.set(target.name, event.index)
   }
-  return { byName, floorIndex }
+  return { byName, historyStartIndex }
 }

@@ -22,7 +22,7 @@ interface DnsSources {
   readonly catalog: MemberCatalog
   readonly store: StateMachine
   readonly freshness: FreshnessView
-  readonly onIncomplete: () => void
+  readonly onTruncated: () => void
 }
 
 export class MemberDns {
@@ -34,14 +34,14 @@ export class MemberDns {
   #opening: Promise<DnsServer> | undefined
 
   /** @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
-  constructor(config: Config, log: Logger, { catalog, store, freshness, onIncomplete }: DnsSources) {
+  constructor(config: Config, log: Logger, { catalog, store, freshness, onTruncated }: DnsSources) {
     this.#settings = dnsSettings(config)
     this.#log = log
     this.#store = {
       openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
       openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-      scheduler: new ReadThrottle(onIncomplete),
-      onTooManyServices: onIncomplete,
+      scheduler: new ReadThrottle(onTruncated),
+      onTooManyServices: onTruncated,
     }
     this.#isTooStale = () => config.dnsMaxStaleMs > 0 && freshness.ageMs > config.dnsMaxStaleMs
   }

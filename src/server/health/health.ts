@@ -67,7 +67,7 @@ export class HealthMonitors {
       freshness: this.freshness,
       clock: context.clock,
       leasesMax: trackedInstancesMaxOf(memoryBytes),
-      onIncomplete: () => this.truncationWarning.reportIncomplete('massExpiry'),
+      onTruncated: () => this.truncationWarning.reportIncomplete('massExpiry'),
     })
     this.consistency = new ConsistencyCheck({ ...peerParts, transport, log, schedule })
     this.vitals = new PeerVitals({ ...peerParts, space: this.diskSpace, memory: this.memory, time: this.clusterTime })

@@ -40,7 +40,7 @@ describe.each([
       const store = createKeyStore(client, 5_000)
       await store.write('/a/b', 'v', 30, never)
       const { index } = await client.get('/a/b')
-      const registration = { value: 'v', directory: false, permanent: false, wasValueErased: false }
+      const registration = { value: 'v', directory: false, permanent: false, clearedValue: false }
       expect(await store.refresh('/a/b', 100, never)).toEqual(registration)
       expect((await client.get('/a/b')).node.ttl).toBeGreaterThan(90)
       await store.write('/a/last', 'x', undefined, never)
@@ -80,7 +80,7 @@ describe.each([
       await store.makeDirectory('/d', 30, never)
       await store.write('/d/in', 'v', undefined, never)
       await store.makeDirectory('/d', 60, never)
-      const registration = { value: '', directory: true, permanent: false, wasValueErased: false }
+      const registration = { value: '', directory: true, permanent: false, clearedValue: false }
       expect(await store.refresh('/d', 100, never)).toEqual(registration)
       const { node } = await client.get('/d')
       expect(node).toMatchObject({ dir: true, nodes: [{ value: 'v' }] })

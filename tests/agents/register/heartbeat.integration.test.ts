@@ -94,7 +94,7 @@ test.for([
   await during(20, 'refresh')
 })
 
-test('directory keys are renewed in the batch, and their contents are still resynced', async () => {
+test('the shared heartbeat renews directories, and the agent still resyncs the keys in them', async () => {
   const { during } = await start(1, { layouts: ['traefik1'] })
   const calls = await during(8, 'renew')
   expect(calls.filter((call) => !call.startsWith('read'))).toEqual(['renew 1'])

@@ -134,7 +134,7 @@ describe('heartbeats', () => {
     store.refresh = async (path) => {
       store.keys.set(path, '')
       const found = await refresh(path)
-      return found && { ...found, wasValueErased: true }
+      return found && { ...found, clearedValue: true }
     }
     registration.setDesired(api)
     await registration.untilStored()

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathFollower } from '../../../src/agents/render/follower.ts'
+import { PathWatcher } from '../../../src/agents/render/follower.ts'
 import { RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
@@ -14,7 +14,7 @@ import { startRenderRig } from '../../support/render-rig.ts'
 async function startCopy(supervisor, refresh = async () => {}, problem = () => {}) {
   const { client, log } = await startRenderRig()
   await client.set('/app/value', 'one')
-  const follower = new PathFollower(new DocumentSource(client, log), log)
+  const follower = new PathWatcher(new DocumentSource(client, log), log)
   await follower.follow(new Set(['/app']))
   const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 50, maxMs: 50 } }
   const group = new RolloutGroup({

@@ -104,7 +104,7 @@ test('if the target cannot advance its index directly, writes raise it past the 
 })
 
 test.each([401, 403, 404, 405])(
-  'an index gap too large to close with writes is left and reported (advance returns %d)',
+  'warns if the target index is too far behind to raise with dummy writes (the advance route returns %d)',
   async (status) => {
     const { target } = withoutAdvance(await startTransferRig(), status)
     const counts = newCounts()

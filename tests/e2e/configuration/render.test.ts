@@ -311,7 +311,7 @@ describe('muster env', () => {
     expect(child.stdout).toContain('passed on')
   })
 
-  test('delays the signal so that a newly started command can install its handler', async () => {
+  test('delays the reload signal so that a newly started command can install its handler', async () => {
     const prefix = freshPrefix()
     await client.set(`${prefix}/n`, '1')
     const script = slowStarter('echo $N')

@@ -69,20 +69,23 @@ test.for([
     true,
   ],
   ['it has users and keeps its data directory', 'muster service add shop', false],
-])('guests lose access when an insecure cluster moves to an init folder (%s)', async ([, commands, isRestored]) => {
-  const site = await initCluster(['a'])
-  const { run, refusal, startMembers, connect } = site
-  await loneData(
-    site,
-    isRestored ? 'plain' : 'muster-cluster/a/data',
-    `muster set /k v; ${commands}; muster -u root:pw snapshot save plain.snap`,
-  )
-  if (isRestored)
-    expect(await run('muster snapshot restore plain.snap --config-file muster-cluster/a 2>&1')).toContain(
-      'guests have no rights',
+])(
+  'guests lose access when an insecure cluster restarts with a folder from muster init (%s)',
+  async ([, commands, isRestored]) => {
+    const site = await initCluster(['a'])
+    const { run, refusal, startMembers, connect } = site
+    await loneData(
+      site,
+      isRestored ? 'plain' : 'muster-cluster/a/data',
+      `muster set /k v; ${commands}; muster -u root:pw snapshot save plain.snap`,
     )
-  await startMembers()
-  expect(await refusal('muster auth disable')).toContain('--enforce-login')
-  await expect(connect(undefined, { auth: undefined }).get('/k')).rejects.toMatchObject({ status: 401 })
-  expect(await run('muster get /k')).toBe('v\n')
-})
+    if (isRestored)
+      expect(await run('muster snapshot restore plain.snap --config-file muster-cluster/a 2>&1')).toContain(
+        'guests have no rights',
+      )
+    await startMembers()
+    expect(await refusal('muster auth disable')).toContain('--enforce-login')
+    await expect(connect(undefined, { auth: undefined }).get('/k')).rejects.toMatchObject({ status: 401 })
+    expect(await run('muster get /k')).toBe('v\n')
+  },
+)

@@ -56,7 +56,7 @@ async function start({ login, before = [] }) {
   change(flag(true), role('app', ['/*']), ann(['app']), putToken(TOKEN_RECORD), ...before)
   set('/db', 'first')
   const revertible = set('/db', 'old').event.index
-  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onTruncated: () => {} })
   const handOver = vi.fn(async () => ({ ok: true, leader: 'b2' }))
   const setLogLevel = vi.fn()
   const consul = { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }

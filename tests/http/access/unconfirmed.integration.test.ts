@@ -26,7 +26,7 @@ const both = (...patterns) => ({ kv: { read: patterns, write: patterns } })
 async function startMember() {
   const member = new FakeMember()
   member.apply({ kind: 'raiseLevel', to: FeatureLevel.access })
-  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onTruncated: () => {} })
   const http = await startHttp(
     { consul: { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, legacyEndpoints: true },
     member,

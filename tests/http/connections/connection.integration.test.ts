@@ -224,7 +224,7 @@ describe('server limits', () => {
     },
   )
 
-  test('headers over headBytesMax get 431, and the connection closes', async () => {
+  test('headers over headerBytesMax get 431, and the connection closes', async () => {
     await restart({ headerBytesMax: 4096 })
     const connection = await http.connect()
     connection.send(`GET /v2/keys/k HTTP/1.1\r\nHost: a\r\nX: ${'x'.repeat(5000)}\r\n\r\n`)

@@ -13,7 +13,7 @@ import { startWithUsersOn } from '../../support/users-on.ts'
 
 async function rig(limits: Partial<HttpLimits> = {}) {
   const member = new FakeMember()
-  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onTruncated: () => {} })
   const http = await startHttp({ consul: { catalog, datacenter: 'dc1' }, limits }, member)
   onTestFinished(() => http.close().then(() => catalog.drop()))
   return {

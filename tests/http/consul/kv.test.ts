@@ -15,7 +15,7 @@ async function rig(keys, limits = {}) {
   const member = new FakeMember()
   const http = await startHttp(
     {
-      consul: { catalog: { onIncomplete: () => {} }, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' },
+      consul: { catalog: { onTruncated: () => {} }, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' },
       limits,
     },
     member,

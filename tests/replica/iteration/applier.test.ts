@@ -8,7 +8,7 @@ import { singleMemberBindings } from '../../../src/replica/membership/binding-ta
 import { MemberChangeQueue } from '../../../src/replica/membership/member-changes.ts'
 import { ReplicaMembers } from '../../../src/replica/membership/members.ts'
 import { RequestWaiters } from '../../../src/replica/requests/waiters.ts'
-import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
+import { StoreIndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { ME, makeEntry, makeWaiter, SILENT, setCommand } from '../builders.ts'
@@ -37,7 +37,7 @@ function makeApplier(appliedTerm = 0) {
     members,
     changes,
     appliedTerm,
-    indexSteps: new IndexSteps(),
+    indexSteps: new StoreIndexSteps(),
   })
   return { applier, waiters, expirer, retention: keeper, store, members, changes }
 }

@@ -5,7 +5,7 @@ import type { HardState } from '../../../src/raft/types.ts'
 import { type DiskWrite, DiskWriteBuilder } from '../../../src/replica/iteration/disk-write.ts'
 import { Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { Flusher } from '../../../src/replica/saving/flusher.ts'
-import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
+import { StoreIndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
 import { batch, ME, makeEntry, makeReplica, setCommand } from '../builders.ts'
 
@@ -23,7 +23,7 @@ function makeWriter() {
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
   const writer = new DiskWriteBuilder(
-    { raft, store, members, retention: keeper, flusher, checkpoints, indexSteps: new IndexSteps() },
+    { raft, store, members, retention: keeper, flusher, checkpoints, indexSteps: new StoreIndexSteps() },
     1,
   )
   store.captureCheckpoint()

@@ -68,7 +68,7 @@ describe('checkpoint scheduling', () => {
     expect(turn(0)?.checksum.count).toBe(0)
   })
 
-  test('waits until a removed directory is cleaned up, or until four times the threshold', () => {
+  test('waits until a removed directory is cleaned up, or until the log reaches four times the checkpoint threshold', () => {
     const [patient, overdue] = [make(), make()]
     for (const { rig, turn } of [patient, overdue]) {
       rig.do(command.set('/d/k'))
@@ -95,7 +95,7 @@ describe('the saved index', () => {
     turn(5)
     expect(checkpoints.savedIndex).toBe(0)
     checkpoint?.onFinished(true)
-    expect([checkpoints.savedIndex, checkpoints.fullIndex]).toEqual([10, 0])
+    expect([checkpoints.savedIndex, checkpoints.fullCheckpointIndex]).toEqual([10, 0])
   })
 
   test('does not go backwards when a checkpoint completes after a newer snapshot was installed', () => {
@@ -137,7 +137,7 @@ describe('a checkpoint request', () => {
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([0, 0])
     const whole = take()
     whole?.onFinished(true)
-    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.fullIndex]).toEqual([
+    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.fullCheckpointIndex]).toEqual([
       true,
       1,
       3,

@@ -81,7 +81,7 @@ describe('a discovery token with free slots', () => {
     expect(listed).toContain('"value":"m1=http://10.0.0.1:2380,m1=http://10.0.0.1:7001"')
   })
 
-  test('a client pauses between polls when the registry ends watches immediately', async () => {
+  test('a joining member pauses between polls when the discovery service ends watches immediately', async () => {
     const { http } = await host('2')
     const asked: string[] = []
     const hasty = await serve(async (request, response) => {

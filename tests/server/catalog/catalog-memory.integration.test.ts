@@ -21,8 +21,8 @@ test('the catalog uses less heap than the store', { timeout: 120_000 }, async ()
 
 test('reads tags from the records when they exceed the memory budget, up to a limit per service', async () => {
   const member = new FakeMember()
-  const onIncomplete = vi.fn()
-  const catalog = new MemberCatalog(member.store, { spareBytes: 1000, onIncomplete })
+  const onTruncated = vi.fn()
+  const catalog = new MemberCatalog(member.store, { spareBytes: 1000, onTruncated })
   const http = await startHttp({ consul: { catalog, datacenter: 'dc1' } }, member)
   onTestFinished(() => http.close().then(() => catalog.drop()))
   const tagsOf = (n, count) => Array.from({ length: count }, (_, at) => `${10_000 + n * count + at}`)
@@ -34,7 +34,7 @@ test('reads tags from the records when they exceed the memory budget, up to a li
   register('many', 0, 20)
   register('few', 0, 10)
   expect(await listed()).toEqual({ many: tagsOf(0, 20), few: tagsOf(0, 10) })
-  expect([isKept('many'), isKept('few'), onIncomplete.mock.calls]).toEqual([false, true, []])
+  expect([isKept('many'), isKept('few'), onTruncated.mock.calls]).toEqual([false, true, []])
 
   member.apply(command.remove('/services/few/0'))
   await listed()
@@ -42,17 +42,17 @@ test('reads tags from the records when they exceed the memory budget, up to a li
   register('next', 0, 10)
   const { many, next } = await listed()
   expect([many.length, next, isKept('next')]).toEqual([11_650, tagsOf(0, 10), true])
-  expect(onIncomplete.mock.calls).toEqual([['tags']])
+  expect(onTruncated.mock.calls).toEqual([['tags']])
 })
 
 test('a service lists 100,000 instances at most', async () => {
   const member = new FakeMember()
-  const onIncomplete = vi.fn()
-  const catalog = new MemberCatalog(member.store, { spareBytes: 0, onIncomplete })
+  const onTruncated = vi.fn()
+  const catalog = new MemberCatalog(member.store, { spareBytes: 0, onTruncated })
   onTestFinished(() => catalog.drop())
   for (let n = 0; n <= 100_000; n += 1) member.apply(command.set(`/services/web/${n}`, 'h:1'))
   await catalog.sync()
-  expect([catalog.service('web').size, onIncomplete.mock.calls]).toEqual([100_000, [['catalog']]])
+  expect([catalog.service('web').size, onTruncated.mock.calls]).toEqual([100_000, [['catalog']]])
 })
 
 test('the warning lists each incomplete view for ten minutes after it was last reported', () => {

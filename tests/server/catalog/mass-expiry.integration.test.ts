@@ -326,7 +326,7 @@ test('scans a large fleet less often, but often enough to hold a service with a 
 
 test('skips a service with more instances than the tracking limit, and reports it as incomplete', async () => {
   const rig = await fleet(FIVE)
-  const onIncomplete = vi.fn()
+  const onTruncated = vi.fn()
   const freshness = { ageMs: 0, wasConfirmed: true }
   rig.watch = new MassExpiryMonitor({
     replica: rig.replica,
@@ -334,11 +334,11 @@ test('skips a service with more instances than the tracking limit, and reports i
     log: SILENT_LOG,
     freshness,
     leasesMax: 4,
-    onIncomplete,
+    onTruncated,
   })
   rig.renewing = []
   await rig.pass(20)
-  expect([rig.alarm(), onIncomplete.mock.calls.length]).toEqual([undefined, 20])
+  expect([rig.alarm(), onTruncated.mock.calls.length]).toEqual([undefined, 20])
 })
 
 test('reads long records over several scans, and counts overdue instances only after the last scan', async () => {

@@ -38,7 +38,7 @@ const shares = {}
 for (const [shape, [count, ...rounds]] of Object.entries(SHAPES)) {
   const history = { eventsMax: 1, eventsBytesMax: 1, memoryEventsMax: 1, memoryBytesMax: 1 }
   const store = new StateMachine({ history })
-  const catalog = new MemberCatalog(store, { spareBytes: 2 ** 18, onIncomplete: () => {} })
+  const catalog = new MemberCatalog(store, { spareBytes: 2 ** 18, onTruncated: () => {} })
   for (const keyOf of rounds) {
     for (let n = 0; n < count; n += 1) {
       const [key, value] = keyOf(n)

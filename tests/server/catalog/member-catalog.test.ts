@@ -53,7 +53,7 @@ function isShownAs(truth: ReturnType<typeof truthOf>[number], shown: ServiceInst
 }
 
 function catalogOf(member: FakeMember): MemberCatalog {
-  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onTruncated: () => {} })
   onTestFinished(() => catalog.drop())
   return catalog
 }

@@ -36,14 +36,14 @@ async function serve(store) {
   return ask
 }
 
-function serveMember({ store }, onIncomplete = () => {}) {
-  const catalog = new MemberCatalog(store, { spareBytes: 2 ** 20, onIncomplete })
+function serveMember({ store }, onTruncated = () => {}) {
+  const catalog = new MemberCatalog(store, { spareBytes: 2 ** 20, onTruncated })
   onTestFinished(() => catalog.drop())
   return serve({
     openServices: (signal, onChange) => new GuestServices(catalog, store, signal, onChange),
     openSkydns: (signal, onChange) => new GuestSkydns(store, signal, onChange),
-    scheduler: new ReadThrottle(onIncomplete),
-    onTooManyServices: onIncomplete,
+    scheduler: new ReadThrottle(onTruncated),
+    onTooManyServices: onTruncated,
   })
 }
 
@@ -88,16 +88,16 @@ test.for(['/services/big', '/skydns/sky/big'])(
     const text = 'x'.repeat(60_000)
     for (let n = 1000; n < 1200; n += 1) member.apply(command.set(`${directory}/${n}`, host(n, { text })))
     member.apply(command.set('/services/small/1', host(1)))
-    const onIncomplete = vi.fn()
-    const ask = await serveMember(member, onIncomplete)
+    const onTruncated = vi.fn()
+    const ask = await serveMember(member, onTruncated)
     expect([await ask('small.service.muster'), await ask('2.small.service.muster')]).toEqual([
       'NOERROR 10.0.0.1',
       'NXDOMAIN',
     ])
-    expect(onIncomplete).not.toHaveBeenCalled()
+    expect(onTruncated).not.toHaveBeenCalled()
     const isService = directory.startsWith('/services')
     expect((await ask(isService ? 'big.service.muster' : 'big.sky')).split(' ')).toHaveLength(1 + 138)
-    expect(onIncomplete).toHaveBeenCalled()
+    expect(onTruncated).toHaveBeenCalled()
     if (isService) expect(await ask('1199.big.service.muster')).toBe('SERVFAIL')
   },
 )

@@ -8,7 +8,7 @@ function reduce(...argv: string[]) {
   return normalizeGoFlags(argv, (flag) => ARITIES[flag] ?? 'unknown')
 }
 
-describe('reduceGoFlags', () => {
+describe('normalizeGoFlags', () => {
   test.each([[['-name', 'x']], [['--name', 'x']], [['-name=x']], [['--name=x']]])(
     'normalizes %j to --name=x',
     (argv) => {

@@ -17,7 +17,7 @@ const PLACE = { prefix: '/services', domain: '', exposedPort: 0 }
 const NONE = { passing: 0, warning: 0, critical: 0, draining: 0 }
 
 function countsOf({ store }: FakeMember): ServiceCounter {
-  return new ServiceCounter(new MemberCatalog(store, { spareBytes: 2 ** 20, onIncomplete: () => {} }), store.auth)
+  return new ServiceCounter(new MemberCatalog(store, { spareBytes: 2 ** 20, onTruncated: () => {} }), store.auth)
 }
 
 function put(member: FakeMember, path: string, value: string): void {
@@ -100,7 +100,7 @@ test('exports version, disk, history, watcher and service metrics, even with mal
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, diskUsage: data, tls },
     ...{ space: { databaseBytesMax: 1e9, stage: 'low' }, clusterTime: { aheadMs: -3_600_000 } },
     ...{ freshness: { ageMs: 0 }, massExpiry: { totals: { overdue: 0, unconfirmed: 0, services: 0 } } },
-    catalog: new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} }),
+    catalog: new MemberCatalog(member.store, { spareBytes: 2 ** 20, onTruncated: () => {} }),
     memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },
   })
   const text = await eventually('the size of the disk', async () => {

@@ -23,7 +23,7 @@ function keysOf(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `/k${String(at).padStart(6, '0')}`)
 }
 
-describe('the atIndex callback', () => {
+describe('the waitForIndex callback', () => {
   test('runs after the entry at that index is applied and before the next one', () => {
     const rig = treeOf(['/a'])
     const seen: unknown[] = []

@@ -120,7 +120,7 @@ test('ancestor directories track the newest index of files that are still packed
   expect([store.tree.find('/top')?.children?.newestIndex, packedIn(store, '/top/d')]).toEqual([52, 49])
 })
 
-test('a packed file that is replaced or removed without being read does not reappear', () => {
+test('a key that is replaced or removed before it was decoded does not reappear', () => {
   const children = rebuild(rowsOf(['0', '1', '2']), ROOMY).tree.find('/d')?.children
   children?.set('1', makeFile('/d/1', 'new', 9, 9, 0, 0))
   children?.delete('2')

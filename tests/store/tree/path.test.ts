@@ -84,7 +84,7 @@ test.each([
   expect(isHiddenBelow(watchPath, key)).toBe(hidden)
 })
 
-test('ownString returns a string equal to its input', () => {
+test('copyString returns a string equal to its input', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       expect(copyString(text)).toBe(text)

@@ -101,7 +101,7 @@ describe('ending a watcher', () => {
     expect(rig.store.watchers.count).toBe(0)
   })
 
-  test('a watcher whose ready sink refuses events is closed without delaying other watchers', async () => {
+  test('a watcher whose sink claims to be writable but rejects events is closed without delaying other watchers', async () => {
     const rig = new StoreRig()
     const slow = record(rig, '/a', { deliver: () => false })
     const other = record(rig, '/a')

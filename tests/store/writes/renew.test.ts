@@ -49,7 +49,7 @@ test('renewing missing or permanent keys changes nothing and uses no store index
   expect(rig.store.digest()).toBe(before)
 })
 
-test('renewals do not count toward the next checkpoint by the size of their values', () => {
+test('a renewal does not add the size of its value to the bytes that trigger a checkpoint', () => {
   const rig = filled()
   rig.store.captureCheckpoint()
   rig.do(command.renew(['/a', '/dir'], 5000))
