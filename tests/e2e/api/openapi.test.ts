@@ -108,7 +108,7 @@ test('the API page documents every parameter of the routes under /muster/v1', ()
 })
 
 test('the documented parameters of the Consul routes match those in the source code', () => {
-  const [list = ''] = found(read('src/http/consul/query.ts'), /^const EVERYWHERE = \[(.*)\]/gm)
+  const [list = ''] = found(read('src/http/consul/query.ts'), /^const COMMON_PARAMS = \[(.*)\]/gm)
   for (const [route, listingOf] of Object.entries(LISTINGS)) {
     const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(`/v1${route}`)) ?? {}
     expect(queryOf(path), route).toEqual(sorted([...found(list, /'(\w+)'/g), ...listingOf('any').filters]))

@@ -20,7 +20,7 @@ import { ErrorCode } from '../../../src/api.ts'
 import { ROOT } from '../../support/child.ts'
 
 /** The page says that these are for the library itself, so what they take and return is not documented. */
-const INTERNAL = ['Keeper.keep', 'Keeper.drop']
+const INTERNAL = ['KeepAliveGroup.keep', 'KeepAliveGroup.drop']
 
 let api: API
 let project: Project
