@@ -100,11 +100,11 @@ test('importing the client loads no server code, and no dependencies other than 
     'tls-trust',
     'node-version',
     'backoff',
-    'alarm',
+    'sleeper',
     'coded-error',
     'text-file',
-    'heap-share',
-    'host-names',
+    'heap-scaling',
+    'dns-cache',
     'subnet',
   ].map((name) => `platform/${name}.js`)
   // A registration may have a command as its health check.
