@@ -3,10 +3,10 @@
  *
  * ```yaml
  * services:
- * - name: web
- * port: 8080
- * tags: [v2]
- * check: { http: /health, interval: 5s }
+ *   - name: web
+ *     port: 8080
+ *     tags: [v2]
+ *     check: { http: /health, interval: 5s }
  * ```
  */
 
