@@ -275,10 +275,7 @@ export class InstancePublisher {
     void this.#registration.close(false, 0)
     void this.#storedDrain.close()
     this.#id = this.#service.fallbackId ?? this.#id
-    this.#context.log.info(
-      {},
-      `an instance at another address has the default id: announcing ${describeInstance(this.#instance)}`,
-    )
+    this.#context.log.info({}, `the default id is in use: announcing ${describeInstance(this.#instance)}`)
     this.#lastPublishedJson = undefined
     this.#registration = new Registration(this.#context)
     this.#storedDrain = new StoredDrain(this.#instance, this.#context, () => this.#update())
