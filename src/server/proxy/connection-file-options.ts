@@ -39,7 +39,7 @@ export function optionsFromConnectionFile(
     credentials = new ClientCredentials({ ...sources, logger: log })
     if (credentials.authorization !== undefined && !isLoopbackOnly)
       throw new RangeError(
-        `whoever reaches this proxy would get the token of ${connectionFile}: listen on loopback, or remove the token`,
+        `any client of this proxy would get the token of ${connectionFile}: listen on loopback, or remove the token`,
       )
   } catch (error) {
     throw new MemberError('MUSTER_PROXY_CONNECTION', (error as Error).message, error)
