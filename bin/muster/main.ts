@@ -7,6 +7,7 @@
 import process from 'node:process'
 import { Command } from 'commander'
 import { printableLines } from '../../src/platform/printable.ts'
+import { ignoreHangupOffTerminal } from '../../src/platform/terminal.ts'
 import { addGlobalOptions } from './cli/connection.ts'
 import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
 import { setHintContext } from './cli/hints.ts'
@@ -91,7 +92,8 @@ const COMMAND_FILES: readonly CommandFile[] = [
 ]
 
 export async function main(): Promise<void> {
-  if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
+  if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit(true)
+  ignoreHangupOffTerminal()
   setHintContext({})
   await dispatch(makeProgram, COMMAND_FILES, process.argv.slice(2))
 }

@@ -9,6 +9,7 @@ import { messageOf } from '../../src/platform/coded-error.ts'
 import type { ProcessLog } from '../../src/platform/log.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
+import { ignoreHangupOffTerminal } from '../../src/platform/terminal.ts'
 import type { Config } from '../../src/server/config/config.ts'
 import type { RunningServer } from '../../src/server/running.ts'
 import { tuneGarbageCollector } from './gc-tuning.ts'
@@ -40,6 +41,7 @@ export async function serve(saveCompiledCode: () => void): Promise<void> {
   // By default this signal starts Node.js's debugger, which any local user can connect to.
   process.on('SIGUSR1', () => {})
   if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
+  ignoreHangupOffTerminal()
 
   const loaded = await readOptions()
   config = loaded.config

@@ -1,272 +1,261 @@
 /**
- * Signals a command and all its descendants, such as a script and the server that it starts, and waits until they have exited.
+ * Signals a program that may be a wrapper, such as a script that starts a server, and waits until all its processes have exited.
+ * docs/signals.md has the rules.
  *
- * The command stays in this process's group, so that it keeps the terminal and dies when that group is killed. Its descendants are found
- * through /proc. Without /proc, they can be reached only if the command has its own process group.
+ * A second stop signal makes many servers drop their requests, and nothing shows in advance whether a script will forward the first. So the
+ * script's children are paused while it reacts. A forwarded signal then stays pending, where it can be seen, and merges with an equal one.
  */
-
-import { readdirSync, readFileSync } from 'node:fs'
-import { constants } from 'node:os'
-import { basename } from 'node:path'
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isatty } from 'node:tty'
+import { exists, hasSignal, listProcesses, type ProcessInfo } from './process-table.ts'
 
-/** There is no notification when a process that is not our child exits, so it is polled. */
+/** There is no notification when a process that is not our child pauses or exits, so it is polled. */
 const POLL_INTERVAL_MS = 25
+/** How long a script has to react to the stop signal, while its children are paused. */
+const REACTION_MS_MAX = 1_000
+/** How long a child that was left to its script may outlive it, before it gets the stop signal from us. */
+const ENTRUSTED_MS_MAX = 5_000
+/** How long a process may need to pause, if that cannot be observed. */
+const PAUSE_DELAY_MS = 100
 /** How long to wait after SIGKILL. A process that cannot be signalled, or that hangs in the kernel, is then left behind. */
 const KILL_WAIT_MS_MAX = 1_000
 
-/** The most scans for new processes before a signal is sent. */
-const SCANS_MAX = 10
+export const SHELL = /^(\S*\/)?-?(ba|da|a|k|z)?sh(\s|$)/
+/** These run one command and wait for it. A signal would make su kill the command after two seconds, and npm exit before it. */
+const LAUNCHER = /^(\S*\/)?(su|runuser|npm)\s/
+/** A script may translate the stop signal into any of these. */
+const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
 
-const STOP_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGTERM', 'SIGINT', 'SIGKILL'])
-
-interface ProcessInfo {
-  readonly pid: number
-  readonly parent: number
-  readonly group: number
-  /** Distinguishes the process from a later one with the same pid. */
-  readonly startedAt: string
-}
-
-/** The value to pass to `spawn` as `detached`. */
-export function needsOwnGroup(): boolean {
-  return !hasProc() && !isatty(0)
-}
+/** Who gets a signal. `auto`: the server behind any wrappers. `program`: only the first process. `all`: every process. */
+export const SIGNAL_SCOPES = ['auto', 'program', 'all'] as const
+export type SignalScope = (typeof SIGNAL_SCOPES)[number]
 
 export class ProcessTree {
   readonly #pid: number
   readonly #isGroup: boolean
+  readonly #scope: SignalScope
   /** All descendants found so far, with their start times. Once their parent has exited, they could not be found again. */
   readonly #known = new Map<number, string>()
-  readonly #handlersForwardSignals: boolean
-  #isStopping = false
-  /** The last stop signal, and the processes whose parents are expected to forward it. */
-  #forwarded: { readonly signal: NodeJS.Signals; readonly parents: Map<number, number> } | undefined
+  /** The processes that have had the stop signal. */
+  readonly #signalled = new Set<number>()
+  /** Children that were left to their script. It may have signalled them unobserved. */
+  readonly #entrusted = new Set<number>()
+  /** The orphans that our process group had before the program started. */
+  readonly #strangers: ReadonlySet<number>
+  #delivery: Promise<unknown> = Promise.resolve()
+  #reactionMs = REACTION_MS_MAX
 
-  /**
-   * @param handlersForwardSignals Assume that any process that handles a stop signal stops its own children. Otherwise that is assumed only
-   * of muster.
-   */
-  constructor(pid: number, isGroup: boolean, handlersForwardSignals = false) {
-    this.#handlersForwardSignals = handlersForwardSignals
+  /** @param isGroup Whether the program has its own process group. Without a process table, only that reaches its descendants. */
+  constructor(pid: number, isGroup: boolean, scope: SignalScope = 'auto') {
     this.#pid = pid
     this.#isGroup = isGroup
-    const first = isGroup ? undefined : readProcessInfo(String(pid))
-    if (first !== undefined) this.#known.set(pid, first.startedAt)
+    this.#scope = scope
+    const all = listProcesses() ?? []
+    for (const one of all) if (one.pid === pid) this.#known.set(pid, one.startedAt)
+    this.#strangers = new Set(orphansOfOurJob(all).map((one) => one.pid))
   }
 
-  /** Whether a stop signal has been sent. */
-  get isStopping(): boolean {
-    return this.#isStopping
-  }
-
-  /** Calls `terminate` for a stop signal, and `notify` for any other. */
-  signal(signal: NodeJS.Signals): void {
-    if (STOP_SIGNALS.has(signal)) this.terminate(signal)
-    else this.notify(signal)
-  }
-
-  /** Records that a stop signal was sent by another process. */
-  markStopping(): void {
-    this.#isStopping = true
-  }
-
-  /** Makes sure that every process in the tree gets the signal once. @throws Error if permission is denied. */
-  terminate(signal: NodeJS.Signals): void {
-    this.#isStopping = true
-    if (this.#isGroup && this.#findForwardedTargets(this.#listProcesses() ?? [], signal).size === 0) {
-      send(-this.#pid, signal)
-      return
-    }
-    const frozen = new Set<number>()
-    try {
-      sendToEach(this.#freeze(signal, frozen), signal)
-    } finally {
-      for (const pid of frozen) trySend(pid, 'SIGCONT')
-    }
-  }
-
-  /**
-   * Suspends the processes that the signal will kill immediately. Otherwise a child that they start between the scan and their exit could
-   * not be found. @returns the pids to signal.
-   */
-  #freeze(signal: NodeJS.Signals, frozen: Set<number>): readonly number[] {
-    for (let scans = 1; ; scans += 1) {
-      const all = this.#listProcesses()
-      const forwarded = this.#findForwardedTargets(all ?? [], signal)
-      const pids = all?.map(({ pid }) => pid).filter((pid) => !forwarded.has(pid))
-      const unfrozen = pids?.filter((pid) => !frozen.has(pid) && !handlesSignal(pid, signal)) ?? []
-      if (unfrozen.length === 0 || scans === SCANS_MAX) return pids ?? [this.#pid]
-      for (const pid of unfrozen) {
-        frozen.add(pid)
-        trySend(pid, 'SIGSTOP')
-      }
-    }
-  }
-
-  /**
-   * Finds the processes that will get the signal from an ancestor, since a second signal makes many servers drop their requests. @returns
-   * their pids, each with its parent.
-   */
-  #findForwardedTargets(all: readonly ProcessInfo[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
-    const parents = new Map<number, number>()
-    const forwarders = new Set(
-      all.filter(({ pid }) => handlesSignal(pid, signal) && (this.#handlersForwardSignals || isMuster(pid))),
-    )
-    for (const { pid } of forwarders) {
-      for (const child of all.filter(({ parent }) => parent === pid)) {
-        parents.set(child.pid, pid)
-        forwarders.add(child)
-      }
-    }
-    this.#forwarded = { signal, parents }
-    return parents
-  }
-
-  /** Signals the children whose parent exited without forwarding the signal, as a script with a trap may do. */
-  #signalOrphans(): void {
-    if (this.#forwarded === undefined || this.#forwarded.parents.size === 0) return
-    const { signal, parents } = this.#forwarded
-    for (const { pid, parent } of this.#listProcesses() ?? []) {
-      if (parents.get(pid) !== parent && parents.delete(pid)) trySend(pid, signal)
-    }
-  }
-
-  /**
-   * Sends a signal that is a notification, such as "reload". A script that does not handle it, and would die, is skipped in favour of its
-   * descendants. The workers of a server that handles it are not signalled, since they would interpret it differently.
-   *
-   * @throws Error if permission is denied.
-   */
-  notify(signal: NodeJS.Signals): void {
-    const all = this.#listProcesses() ?? []
-    const listeners = (pid: number): number[] => {
-      const children = all.filter(({ parent }) => parent === pid)
-      const descendants = handlesSignal(pid, signal) ? [] : children.flatMap((child) => listeners(child.pid))
-      const handling = descendants.filter((one) => handlesSignal(one, signal))
-      return handling.length > 0 ? handling : [pid]
-    }
-    sendToEach(listeners(this.#pid), signal)
-  }
-
-  /** Resolves when all processes have exited. Those that still run after `waitMs` are killed. */
-  async waitForExit(waitMs: number): Promise<void> {
-    if (await this.#isGoneWithin(waitMs)) return
-    try {
-      this.terminate('SIGKILL')
-    } catch {
-      return
-    }
-    await this.#isGoneWithin(KILL_WAIT_MS_MAX)
-  }
-
-  async #isGoneWithin(ms: number): Promise<boolean> {
-    const untilMs = performance.now() + ms
-    while (this.#isAnyLeft()) {
-      if (performance.now() >= untilMs) return false
-      this.#signalOrphans()
-      await sleep(POLL_INTERVAL_MS)
-    }
-    return true
-  }
-
-  #isAnyLeft(): boolean {
-    if (this.#isGroup) return liveProcessGroups([this.#pid]).length > 0
-    return (this.#listProcesses()?.length ?? Number(exists(this.#pid))) > 0
-  }
-
-  /** Returns undefined if /proc is unavailable. */
-  #listProcesses(): readonly ProcessInfo[] | undefined {
-    const all = allProcesses()
-    if (all === undefined || this.#isGroup) return all?.filter(({ group }) => group === this.#pid)
-    const found = all.filter(({ pid, startedAt }) => this.#known.get(pid) === startedAt)
+  /** The running processes, with siblings in the order of their pids. Undefined without a process table. */
+  scan(): readonly ProcessInfo[] | undefined {
+    const all = listProcesses()?.filter(({ state }) => state !== 'Z')
+    if (all === undefined) return undefined
+    const found = all.filter(({ pid, group, startedAt }) => this.#known.get(pid) === startedAt || group === this.#pid)
+    found.push(...orphansOfOurJob(all).filter((one) => !this.#strangers.has(one.pid) && !found.includes(one)))
     for (const { pid } of found) found.push(...all.filter((one) => one.parent === pid && !found.includes(one)))
+    this.#known.clear()
     for (const { pid, startedAt } of found) this.#known.set(pid, startedAt)
     return found
   }
-}
 
-/** Returns the process groups that still have a running process. */
-export function liveProcessGroups(groups: readonly number[]): readonly number[] {
-  const existing = groups.filter((group) => exists(-group))
-  // A group also exists while only zombies are in it.
-  const all = existing.length > 0 ? allProcesses() : undefined
-  return existing.filter((group) => all?.some((one) => one.group === group) ?? true)
-}
+  /** The pids of the running processes. Without a process table, the first one stands for all. */
+  get pids(): readonly number[] {
+    return this.scan()?.map(({ pid }) => pid) ?? [this.#pid].filter(() => exists(this.#everyone))
+  }
 
-/** A /proc from another PID namespace has different pids, and cannot be used. */
-function hasProc(): boolean {
-  return readProcessInfo('self')?.pid === process.pid
-}
+  /** Sends the stop signal, so that no process gets it twice. @param withinMs When the kill is due. @throws Error if permission is denied. */
+  terminate(signal: NodeJS.Signals, withinMs: number): void {
+    if (signal === 'SIGKILL') return sendToEach(this.#targets, signal)
+    sendToEach([this.#pid], 0)
+    this.#reactionMs = Math.min(REACTION_MS_MAX, withinMs / 4)
+    this.#signalled.clear()
+    this.#delivery = this.#signalRoots(signal)
+  }
 
-function allProcesses(): readonly ProcessInfo[] | undefined {
-  if (!hasProc()) return undefined
-  return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? (readProcessInfo(name) ?? []) : []))
-}
+  /** Records a stop signal that the terminal or systemd has sent to all processes. A script's background commands ignore Ctrl-C. */
+  markSignalled(signal: NodeJS.Signals): void {
+    for (const pid of this.pids) if (hasSignal(pid, 'SigIgn', signal) !== true) this.#signalled.add(pid)
+  }
 
-/** Returns undefined if the process has exited. */
-function readProcessInfo(name: string): ProcessInfo | undefined {
-  const stat = readProc(name, 'stat')
-  // The command name in parentheses may contain any character.
-  const [state, parent, group, ...more] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  if (stat === '' || state === 'Z') return undefined
-  return { pid: Number.parseInt(stat, 10), parent: Number(parent), group: Number(group), startedAt: more[16] ?? '' }
-}
+  /**
+   * Sends a signal that is a notification, such as "reload". A wrapper that would die of it is skipped in favour of its descendants. The
+   * workers of a server are not signalled, since they would interpret it differently.
+   *
+   * @throws Error if permission is denied.
+   */
+  notify(signal: NodeJS.Signals, scope: SignalScope): void {
+    if (scope === 'all') return sendToEach(this.#targets, signal)
+    const pids = scope === 'auto' ? this.#listeners(signal) : []
+    sendToEach(pids.length > 0 ? pids : [this.#pid], signal)
+  }
 
-function handlesSignal(pid: number, signal: NodeJS.Signals): boolean {
-  const mask = /^SigCgt:\s*([0-9a-f]+)$/m.exec(readProc(String(pid), 'status'))?.[1] ?? '0'
-  return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n
-}
+  /** Whether a notification is known to reach a handler. */
+  hasHandler(signal: NodeJS.Signals): boolean {
+    return this.#listeners(signal).some((pid) => hasSignal(pid, 'SigCgt', signal))
+  }
 
-function isMuster(pid: number): boolean {
-  const [runtime = '', ...args] = readProc(String(pid), 'cmdline').split('\0')
-  const script = args.find((arg) => !arg.startsWith('-')) ?? ''
-  // The CLI sets this process title if its arguments contained a password.
-  if (runtime.startsWith('muster ')) return true
-  return basename(runtime).startsWith('node') && /^muster(\.[jt]s)?$/.test(basename(script))
-}
+  /** Forgets the processes that have left the program's process group, as a daemon does. */
+  forgetDaemons(): void {
+    const all = listProcesses() ?? []
+    const ours = this.#isGroup ? this.#pid : all.find(({ pid }) => pid === process.pid)?.group
+    for (const { pid, group } of all) if (group !== ours) this.#known.delete(pid)
+  }
 
-function readProc(name: string, file: string): string {
-  try {
-    return readFileSync(`/proc/${name}/${file}`, 'latin1')
-  } catch {
-    return ''
+  /** Call this when the first process has exited. The rest get the stop signal unless they have had it, and are killed after `waitMs`. */
+  async stopLeftovers(signal: NodeJS.Signals, waitMs: number): Promise<void> {
+    const dueMs = performance.now() + waitMs
+    const entrustedUntilMs = performance.now() + Math.min(ENTRUSTED_MS_MAX, waitMs / 2)
+    await this.#delivery
+    while (this.pids.length > 0 && performance.now() < dueMs + KILL_WAIT_MS_MAX) {
+      if (performance.now() >= entrustedUntilMs) this.#entrusted.clear()
+      if (performance.now() >= dueMs) for (const pid of this.#targets) trySend(pid, 'SIGKILL')
+      else await this.#signalRoots(signal)
+      await sleep(POLL_INTERVAL_MS)
+    }
+  }
+
+  #listeners(signal: NodeJS.Signals): readonly number[] {
+    const all = this.scan() ?? []
+    const find = (one: ProcessInfo): number[] =>
+      handles(one, signal) ? [one.pid] : all.filter(({ parent }) => parent === one.pid).flatMap(find)
+    return all.filter(({ pid }) => pid === this.#pid).flatMap(find)
+  }
+
+  get #everyone(): number {
+    return this.#isGroup ? -this.#pid : this.#pid
+  }
+
+  get #targets(): readonly number[] {
+    return this.scan()?.map(({ pid }) => pid) ?? [this.#everyone]
+  }
+
+  /** Signals the processes that have no parent in the tree, and have not had the signal. */
+  async #signalRoots(signal: NodeJS.Signals): Promise<void> {
+    const all = this.scan()
+    if (this.#scope === 'program' || (all === undefined && !this.#isGroup)) return this.#sendOnce(this.#pid, signal)
+    if (all === undefined) return this.#signalGroup(signal)
+    if (this.#scope === 'all') return all.forEach(({ pid }) => void this.#sendOnce(pid, signal))
+    const roots = all.filter(
+      ({ pid, parent }) => !this.#known.has(parent) && !this.#signalled.has(pid) && !this.#entrusted.has(pid),
+    )
+    await Promise.all(roots.map((root) => this.#deliver(root, signal)))
+  }
+
+  /** Signals a process, which may be paused, and then the children that it does not stop itself. */
+  async #deliver(target: ProcessInfo, signal: NodeJS.Signals): Promise<unknown> {
+    // Without a process group, a child that a script starts between the scan and its exit could not be found.
+    if (!this.#isGroup && target.pid === this.#pid && isWrapper(target)) trySend(target.pid, 'SIGSTOP')
+    const children = isWrapper(target) ? this.#childrenOf(target) : []
+    if (children.length > 0 && LAUNCHER.test(target.commandLine()) && !this.#signalled.has(target.pid)) {
+      trySend(target.pid, 'SIGCONT')
+      return Promise.all(children.map((child) => this.#deliver(child, signal)))
+    }
+    // A job in another group is not paused, because the kernel would send it HUP when its shell exits.
+    const paused = children.filter(({ pid, group }) => group === target.group && trySend(pid, 'SIGSTOP') === 'sent')
+    const isPausing = ({ pid, state }: ProcessInfo): boolean => state !== 'T' && includes(paused, pid)
+    await this.#within(() => paused.length === 0 || !this.#childrenOf(target).some(isPausing))
+    this.#sendOnce(target.pid, signal)
+    trySend(target.pid, 'SIGCONT')
+    // A shell runs its trap only after the foreground command has exited. That is its newest child, which therefore goes first.
+    const deliveries: Promise<unknown>[] = []
+    for (let count = 1; paused.length > 0; count = paused.length) {
+      const isInCharge = await this.#takesCharge(target, children, paused)
+      for (const child of paused.splice(isInCharge ? 0 : -count)) {
+        if (!isInCharge || this.#signalled.has(child.pid)) deliveries.push(this.#deliver(child, signal))
+        else if (trySend(child.pid, 'SIGCONT') === 'sent') this.#entrusted.add(child.pid)
+      }
+    }
+    return Promise.all(deliveries)
+  }
+
+  /** Whether a signalled script stops its children itself: it has signalled one, or runs a new command such as `pg_ctl stop`. */
+  async #takesCharge(
+    script: ProcessInfo,
+    children: readonly ProcessInfo[],
+    paused: readonly ProcessInfo[],
+  ): Promise<boolean> {
+    const isRunning = (): boolean => this.pids.includes(script.pid)
+    const forwarded = (): ProcessInfo[] => paused.filter(({ pid }) => hasSignal(pid, 'ShdPnd', ...STOP_SIGNALS))
+    await this.#within(() => !isRunning() || forwarded().length > 0)
+    // It may be about to signal further children.
+    await sleep(POLL_INTERVAL_MS)
+    for (const { pid } of forwarded()) this.#signalled.add(pid)
+    return (
+      isRunning() && (forwarded().length > 0 || this.#childrenOf(script).some(({ pid }) => !includes(children, pid)))
+    )
+  }
+
+  #childrenOf({ pid }: ProcessInfo): readonly ProcessInfo[] {
+    return this.scan()?.filter(({ parent }) => parent === pid) ?? []
+  }
+
+  /** Without a process table, the whole group gets the signal. Only the first process runs at first, so what it forwards is merged. */
+  async #signalGroup(signal: NodeJS.Signals): Promise<void> {
+    if (this.#signalled.has(this.#pid)) return
+    this.#signalled.add(this.#pid)
+    if (this.#scope === 'all') return void trySend(-this.#pid, signal)
+    trySend(-this.#pid, 'SIGSTOP')
+    await sleep(Math.min(PAUSE_DELAY_MS, this.#reactionMs))
+    trySend(-this.#pid, signal)
+    trySend(this.#pid, 'SIGCONT')
+    await this.#within(() => !exists(this.#pid))
+    trySend(-this.#pid, 'SIGCONT')
+  }
+
+  #sendOnce(pid: number, signal: NodeJS.Signals): void {
+    if (!this.#signalled.has(pid)) trySend(pid, signal)
+    this.#signalled.add(pid)
+  }
+
+  async #within(isDone: () => boolean): Promise<void> {
+    const dueMs = performance.now() + this.#reactionMs
+    while (!isDone() && performance.now() < dueMs) await sleep(POLL_INTERVAL_MS)
   }
 }
 
-function exists(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== 'ESRCH'
-  }
+/** A terminal's shell gives each job a process group. If we lead ours, only the program and a pipeline's other commands share it. */
+function orphansOfOurJob(all: readonly ProcessInfo[]): readonly ProcessInfo[] {
+  const job = all.filter(({ group }) => group === process.pid)
+  return job.filter(({ parent }) => parent !== process.ppid && !includes(job, parent))
+}
+
+function includes(processes: readonly ProcessInfo[], pid: number): boolean {
+  return processes.some((one) => one.pid === pid)
+}
+
+function isWrapper(one: ProcessInfo): boolean {
+  return SHELL.test(one.commandLine()) || LAUNCHER.test(one.commandLine())
+}
+
+/** With an EXIT trap, bash catches every fatal signal only to die of it. No script traps SIGVTALRM, so that one reveals it. */
+function handles(one: ProcessInfo, signal: NodeJS.Signals): boolean {
+  const isCaught = hasSignal(one.pid, 'SigCgt', signal)
+  if (!isWrapper(one)) return isCaught ?? true
+  return isCaught === true && SHELL.test(one.commandLine()) && !hasSignal(one.pid, 'SigCgt', 'SIGVTALRM')
 }
 
 /** As with a process group, this fails only if no process could be signalled. A process that has just exited does not count as signalled. */
-function sendToEach(pids: readonly number[], signal: NodeJS.Signals): void {
+function sendToEach(pids: readonly number[], signal: NodeJS.Signals | 0): void {
   const outcomes = pids.map((pid) => trySend(pid, signal))
   const failure = outcomes.find((outcome) => outcome instanceof Error)
   if (failure !== undefined && !outcomes.includes('sent')) throw failure
 }
 
-/** Like `send`, but returns the error instead of throwing it. */
-function trySend(pid: number, signal: NodeJS.Signals): 'sent' | 'gone' | Error {
-  try {
-    return send(pid, signal)
-  } catch (error) {
-    return error as Error
-  }
-}
-
-function send(pid: number, signal: NodeJS.Signals): 'sent' | 'gone' {
+function trySend(pid: number, signal: NodeJS.Signals | 0): 'sent' | 'gone' | Error {
   try {
     process.kill(pid, signal)
     return 'sent'
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code === 'ESRCH') return 'gone'
-    throw new Error(`cannot signal process ${Math.abs(pid)}: ${message}`, { cause: error })
+    return code === 'ESRCH' ? 'gone' : new Error(`cannot signal process ${Math.abs(pid)}: ${message}`, { cause: error })
   }
 }

@@ -5,6 +5,7 @@
  * timeout.
  */
 import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import process from 'node:process'
 import type { Readable } from 'node:stream'
 import { reasonNotToStart, trackIfStuck } from './stuck-commands.ts'
@@ -35,6 +36,11 @@ export type ShellOutcome =
   | { readonly kind: 'refused' | 'not started'; readonly why: string }
   | { readonly kind: 'exited'; readonly code: number | null; readonly exitSignal: NodeJS.Signals | null }
   | { readonly kind: 'stuck' }
+
+/** The command line for a script that starts a program. It prefers bash, because Debian's sh drops variables with a dot or a dash. */
+export function launcherShell(script: string): readonly [string, ...string[]] {
+  return existsSync('/bin/bash') ? ['/bin/bash', '-pc', script, 'muster'] : ['/bin/sh', '-c', script, 'muster']
+}
 
 /** Runs `sh -c`. Never rejects. */
 export function runShell(command: string, options: ShellOptions): Promise<{ outcome: ShellOutcome; output: string }> {

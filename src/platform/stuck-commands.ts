@@ -5,7 +5,7 @@
  * remain, and would fail a healthy check forever.
  */
 import type { ChildProcess } from 'node:child_process'
-import { liveProcessGroups } from './process-tree.ts'
+import { liveProcessGroups } from './process-table.ts'
 
 /** With this many stuck runs, a command fails without being started. A few are tolerated, since the next run may well succeed. */
 export const STUCK_RUNS_MAX = 32

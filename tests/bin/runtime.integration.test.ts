@@ -104,7 +104,7 @@ describe('the parent process that relays signals', () => {
         return Number((await parent.untilOutput(new RegExp(`answer ${++asked} (\\d+)`)))[1])
       }
       expect(await count()).toBe(0)
-      for (const [before, target] of [-parent.pid, parent.pid, -parent.pid].entries()) {
+      for (const [before, target] of [parent.pid, -parent.pid, -parent.pid].entries()) {
         process.kill(target, signal)
         await parent.untilOutput(new RegExp(`got ${before + 1}`))
         expect(await count()).toBe(before + 1)

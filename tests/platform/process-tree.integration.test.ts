@@ -10,7 +10,7 @@ test.runIf(process.platform === 'linux').for([
   ['ESRCH', 'EPERM', true],
   ['EPERM', 'sent', false],
   ['ESRCH', 'ESRCH', false],
-])('kill() gives %s for a script and %s for its child; end() throws: %s', async ([ofScript, ofChild, isRefused]) => {
+])('kill() gives %s for a script and %s for its child; a kill throws: %s', async ([ofScript, ofChild, isRefused]) => {
   const script = startChild('sh', ['-c', 'sleep 600 & echo runs; wait'], { group: true })
   await script.untilOutput(/runs/)
   using _kill = vi.spyOn(process, 'kill').mockImplementation((pid) => {
@@ -18,7 +18,7 @@ test.runIf(process.platform === 'linux').for([
     if (code === 'sent') return true
     throw Object.assign(new Error(code), { code })
   })
-  const end = () => new ProcessTree(script.pid, false).terminate('SIGTERM')
+  const end = () => new ProcessTree(script.pid, false).terminate('SIGKILL', 0)
   if (isRefused) expect(end).toThrow(/cannot signal/)
   else expect(end).not.toThrow()
 })

@@ -85,10 +85,9 @@ test('agents import other agents only in the listed pairs', () => {
   expect([...new Set(pairs)].sort(), 'what agents share belongs in catalog/ or platform/').toEqual([
     'env → render',
     'registrator → register',
-    'render → supervisor',
     'rollout → render',
     'rollout → supervisor',
-    ...['env', 'register', 'render', 'rollout', 'supervisor'].map((part) => `run → ${part}`),
+    ...['env', 'render', 'rollout', 'supervisor'].map((part) => `run → ${part}`),
     'supervisor → register',
   ])
 })

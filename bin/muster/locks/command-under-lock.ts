@@ -6,12 +6,16 @@
  */
 import { constants } from 'node:os'
 import process from 'node:process'
-import { isatty } from 'node:tty'
-import { forwardSignal, Program } from '../../../src/agents/supervisor/program.ts'
+import { Orphans } from '../../../src/agents/supervisor/orphans.ts'
+import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { marginMs } from '../../../src/client/coordination/keep-alive-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
+import { IS_UNDER_NOHUP } from '../../../src/platform/terminal.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
+import { runtimeFolder } from '../cli/runtime-folder.ts'
+import type { ScopeFlags } from '../programs/scope-flag.ts'
+import { FORWARDED_SIGNALS, SignalHandlers, STOP_SIGNALS } from '../programs/signals.ts'
 
 /** muster's own exit statuses, from a range that commands rarely use. */
 export const LOCK_EXIT = { unreachable: 69, timedOut: 75, lost: 76, notAllowed: 77 } as const
@@ -20,9 +24,6 @@ export const LOCK_EXIT_HELP = `
 Exit status: that of the command, or 128 and the signal's number if a signal ended it. 2: usage error; 69: the
 cluster cannot be reached; 75: not obtained in time; 76: lost while the command ran, so it was stopped; 77: no login or
 no permission.`
-
-const STOP_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
-const FORWARDED_SIGNALS = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const
 
 /** This process received a stop signal while no command was running. */
 class SignalInterruption extends Error {
@@ -38,32 +39,19 @@ class SignalInterruption extends Error {
 export interface CommandUnderLockOptions {
   /** Aborts when the lock or leadership is lost. */
   readonly signal: AbortSignal
-  /** Seconds. */
-  readonly ttl: number
+  /** `ttl` is in seconds. */
+  readonly flags: ScopeFlags & { readonly ttl: number }
   readonly command: readonly string[]
   readonly env: NodeJS.ProcessEnv
 }
 
 /** Runs the command and handles this process's signals. A signal cancels the wait for the lock, or is forwarded if the command is running. */
-export class CommandUnderLockRunner {
+export class CommandUnderLockRunner implements Disposable {
   readonly #abortController = new AbortController()
-  readonly #handlers = new Map<NodeJS.Signals, () => void>()
-  #forward: ((signal: NodeJS.Signals) => void) | undefined
-  /** The SIGTERM or SIGINT that was received, if any. */
-  #stopSignal: NodeJS.Signals | undefined
+  readonly #signals = new SignalHandlers()
 
   constructor() {
-    for (const signal of [...STOP_SIGNALS, ...FORWARDED_SIGNALS]) {
-      const handler = (): void => {
-        const isStop = STOP_SIGNALS.some((stopSignal) => stopSignal === signal)
-        // SIGHUP is only forwarded, because the command may keep running after it.
-        if (isStop && signal !== 'SIGHUP') this.#stopSignal = signal
-        if (this.#forward !== undefined) this.#forward(signal)
-        else if (isStop) this.#abortController.abort(new SignalInterruption(signal))
-      }
-      this.#handlers.set(signal, handler)
-      process.on(signal, handler)
-    }
+    this.#handleSignalsWhileWaiting()
   }
 
   /** Aborts when this process receives a stop signal while no command is running. */
@@ -71,39 +59,42 @@ export class CommandUnderLockRunner {
     return this.#abortController.signal
   }
 
-  /**
-   * Runs the command until it exits. Its child processes end with it.
-   * @returns its exit status, or `LOCK_EXIT.lost`.
-   */
-  async run({ signal, ttl, command, env }: CommandUnderLockOptions): Promise<number> {
-    const { tree, exited } = new Program({ argv: command, hasOwnGroup: !isatty(0) }, { ...process.env, ...env })
-    // On a terminal, Ctrl-C has already reached the command.
-    this.#forward = (forwarded) => {
-      if (!isatty(0) || forwarded !== 'SIGINT') forwardSignal(tree, forwarded)
-    }
-    let killTimer: NodeJS.Timeout | undefined
-    const terminate = (): void => {
-      forwardSignal(tree, 'SIGTERM')
-      // A lock counts as lost a safety margin before its TTL ends. Use half of that margin. The other half allows for a machine that is
-      // slow to kill the command.
-      killTimer = setTimeout(() => forwardSignal(tree, 'SIGKILL'), marginMs(ttl) / 2)
-    }
-    if (signal.aborted) terminate()
-    else signal.addEventListener('abort', terminate, { once: true })
-    const status = await exited
-    this.#forward = undefined
-    clearTimeout(killTimer)
+  /** Runs the command until it exits. @returns its exit status, or `LOCK_EXIT.lost`. */
+  async run({ signal, flags: { ttl, signalScope }, command, env }: CommandUnderLockOptions): Promise<number> {
+    const orphans = new Orphans(runtimeFolder(), command)
+    await orphans.report(printNotice, signal)
+    if (this.signal.aborted) return (this.signal.reason as SignalInterruption).status
+    if (signal.aborted) return LOCK_EXIT.lost
+    const supervisor = new Supervisor({
+      program: { argv: command, signalScope, isJob: true, onPid: orphans.record },
+      // A command that cannot be signalled keeps the lock until it ends.
+      settings: { abandonTimeoutMs: Number.POSITIVE_INFINITY },
+    })
+    supervisor.env = { ...process.env, ...env }
+    const receivedStop = this.#signals.supervise(supervisor, { passesStopSignal: true })
+    // A lock counts as lost a safety margin before its TTL ends. Use half of that margin. The other half allows for a machine that is slow
+    // to kill the command.
+    const terminate = (): void => supervisor.stopWithin(marginMs(ttl) / 2)
+    signal.addEventListener('abort', terminate, { once: true })
+    await supervisor.start()
+    const status = await supervisor.done
     signal.removeEventListener('abort', terminate)
+    this.#handleSignalsWhileWaiting()
     if (!signal.aborted) return status
-    forwardSignal(tree, 'SIGKILL')
     // After a stop signal, do not try to acquire the lock or leadership again.
-    if (this.#stopSignal !== undefined) this.#abortController.abort(new SignalInterruption(this.#stopSignal))
+    if (receivedStop.aborted) this.#abortController.abort(new SignalInterruption(receivedStop.reason))
     return LOCK_EXIT.lost
   }
 
-  /** Removes the signal handlers. */
-  close(): void {
-    for (const [signal, handler] of this.#handlers) process.off(signal, handler)
+  [Symbol.dispose](): void {
+    this.#signals[Symbol.dispose]()
+  }
+
+  #handleSignalsWhileWaiting(): void {
+    this.#signals.on(FORWARDED_SIGNALS, () => {})
+    this.#signals.on(IS_UNDER_NOHUP ? STOP_SIGNALS : [...STOP_SIGNALS, 'SIGHUP'], (signal) =>
+      this.#abortController.abort(new SignalInterruption(signal)),
+    )
   }
 }
 

@@ -13,6 +13,7 @@ import type { ClientHooks } from '../../../src/client/options.ts'
 import { type ConnectionFlags, resolveClientOptions, wholeSeconds } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
+import { type ScopeFlags, scopeOption } from '../programs/scope-flag.ts'
 import {
   CommandUnderLockRunner,
   LOCK_EXIT,
@@ -21,7 +22,7 @@ import {
   reportAcquireFailure,
 } from './command-under-lock.ts'
 
-interface ElectFlags extends ConnectionFlags {
+interface ElectFlags extends ConnectionFlags, ScopeFlags {
   /** Seconds. */
   readonly ttl: number
   readonly listen?: boolean
@@ -51,6 +52,7 @@ export function addElect(program: Command): void {
     .argument('[COMMAND...]', 'the command to run while leading, after --')
     .option('--ttl <SECONDS>', 'how long the others wait if this process dies', wholeSeconds(1, 86_400), 10)
     .option('-l, --listen', 'only print who leads')
+    .addOption(scopeOption())
     .addHelpText('after', HELP)
     .action(
       async (name: string, id: string | undefined, command: readonly string[], _options: object, self: Command) => {
@@ -67,18 +69,16 @@ async function run(
   command: readonly string[],
   flags: ElectFlags,
 ): Promise<number> {
-  const runner = new CommandUnderLockRunner()
+  using runner = new CommandUnderLockRunner()
   try {
     await using client = new MusterClient({ ...(await resolveClientOptions(flags)), hooks: outageHooks() })
     const election = new Election(client, path)
     const { signal } = runner
     if (id === undefined) return await printLeaders(election, signal)
     if (command.length === 0) return await printRoles(election, id, flags.ttl, signal)
-    return await runWhileLeader(election, id, command, flags.ttl, runner)
+    return await runWhileLeader(election, id, command, flags, runner)
   } catch (error) {
     return reportAcquireFailure(error, 'election', path)
-  } finally {
-    runner.close()
   }
 }
 
@@ -116,16 +116,16 @@ function runWhileLeader(
   election: Election,
   id: string,
   command: readonly string[],
-  ttl: number,
+  flags: ElectFlags,
   runner: CommandUnderLockRunner,
 ): Promise<number> {
   const work = async ({ signal, fence }: { readonly signal: AbortSignal; readonly fence: number }): Promise<number> => {
     const env = { MUSTER_ELECT_NAME: election.path, MUSTER_ELECT_ID: id, MUSTER_ELECT_FENCE: `${fence}` }
-    const status = await runner.run({ signal, ttl, command, env })
+    const status = await runner.run({ signal, flags, command, env })
     if (status === LOCK_EXIT.lost && signal.aborted) {
       printNotice(`no longer the leader of "${election.path}", the command was ended: ${formatError(signal.reason)}`)
     }
     return status
   }
-  return election.lead(id, work, { ttl, signal: runner.signal })
+  return election.lead(id, work, { ttl: flags.ttl, signal: runner.signal })
 }

@@ -13,6 +13,7 @@ import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { type ConnectionFlags, resolveClientOptions, wholeSeconds } from '../cli/connection.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
 import { parseTimeMs } from '../cli/go-values.ts'
+import { type ScopeFlags, scopeOption } from '../programs/scope-flag.ts'
 import {
   CommandUnderLockRunner,
   LOCK_EXIT,
@@ -21,7 +22,7 @@ import {
   reportAcquireFailure,
 } from './command-under-lock.ts'
 
-interface LockFlags extends ConnectionFlags {
+interface LockFlags extends ConnectionFlags, ScopeFlags {
   /** Seconds. */
   readonly ttl: number
   /** Milliseconds. */
@@ -52,6 +53,7 @@ export function addLock(program: Command): void {
     .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeSeconds(1, 86_400), 10)
     .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', parseTimeMs)
     .option('-q, --quiet', 'print nothing while waiting')
+    .addOption(scopeOption())
     .addHelpText('after', HELP)
     .action(async (name: string, command: readonly string[], _options: object, self: Command) => {
       process.exitCode = await run(nameToPath(name), command, self.optsWithGlobals())
@@ -59,7 +61,7 @@ export function addLock(program: Command): void {
 }
 
 async function run(path: string, command: readonly string[], flags: LockFlags): Promise<number> {
-  const runner = new CommandUnderLockRunner()
+  using runner = new CommandUnderLockRunner()
   try {
     await using client = new MusterClient(await resolveClientOptions(flags))
     const lock = await acquire(client, path, flags, runner.signal)
@@ -68,7 +70,7 @@ async function run(path: string, command: readonly string[], flags: LockFlags): 
       return LOCK_EXIT.timedOut
     }
     const env = { MUSTER_LOCK_NAME: path, MUSTER_LOCK_FENCE: `${lock.fence}`, MUSTER_LOCK_KEY: lock.key }
-    const status = await runner.run({ signal: lock.signal, ttl: flags.ttl, command, env })
+    const status = await runner.run({ signal: lock.signal, flags, command, env })
     if (status === LOCK_EXIT.lost && lock.signal.aborted) {
       printNotice(`the lock "${path}" was lost, the command was ended: ${formatError(lock.signal.reason)}`)
     }
@@ -76,8 +78,6 @@ async function run(path: string, command: readonly string[], flags: LockFlags): 
     return status
   } catch (error) {
     return reportAcquireFailure(error, 'lock', path)
-  } finally {
-    runner.close()
   }
 }
 

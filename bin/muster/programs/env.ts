@@ -2,21 +2,13 @@
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
-import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
-import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathWatcher } from '../../../src/agents/render/follower.ts'
-import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/key-source.ts'
-import { StoreHealth } from '../../../src/agents/store-health.ts'
-import { MusterClient } from '../../../src/client/client.ts'
-import type { Log } from '../../../src/platform/logger.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
-import type { CacheFlags } from '../cli/cache-flag.ts'
-import { allowCachedOption, cacheOption, createStateCache } from '../cli/cache-flag.ts'
+import { allowCachedOption, type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, keyPath, resolveClientOptions } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
-import { addGroupOptions, GROUP_HELP, type GroupFlags, joinGroupIfGiven } from './group-flags.ts'
+import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, healthCheckOf, lifecycleOf } from './group-flags.ts'
+import { type Pipeline, runPipeline } from './pipeline.ts'
 import {
-  allowedMissingPrefixes,
   collectPaths,
   type EnvironmentFlags,
   environmentOptions,
@@ -24,9 +16,8 @@ import {
   killOptions,
   parseDurationFlag,
   parseSignalFlag,
+  variablesOf,
 } from './program-flags.ts'
-import { createSupervisor } from './program-supervisor.ts'
-import { FORWARDED_SIGNALS, SignalHandlers } from './signals.ts'
 
 interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags, EnvironmentFlags {
   readonly signal?: NodeJS.Signals
@@ -43,7 +34,7 @@ COMMAND is restarted when keys change, or gets --signal and reads them itself. W
 changes.
 ${GROUP_HELP}
 
-Signals: TERM and INT stop COMMAND and exit. HUP, QUIT, USR1, USR2 and WINCH are passed on.
+Signals: TERM and INT stop COMMAND and exit, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.
 Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started;
 1 if the keys cannot be read or used (--onetime).
 
@@ -81,62 +72,28 @@ export function addEnv(program: Command): void {
   withArgumentRules(command, { allowsDashArguments: true })
     .addHelpText('after', HELP)
     .action(async (prefix: string, argv: readonly string[], _options: object, self: Command) => {
-      process.exitCode = await runWithLog(self.optsWithGlobals(), prefix, argv)
+      process.exitCode = await withLog({}, async (log) =>
+        runPipeline(await pipelineOf(self.optsWithGlobals(), prefix, argv), log),
+      )
     })
 }
 
-function runWithLog(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
-  return withLog({}, (log) => run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log))
-}
-
-async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly string[], log: Log): Promise<number> {
+async function pipelineOf(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<Pipeline> {
+  const prefixes = [keyPath(prefix), ...(flags.prefix ?? [])]
+  const variableSignal = flags.restart === true ? undefined : flags.signal
   if (flags.group === undefined && flags.settle !== undefined) throw new Error('--settle needs --group')
-  if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
+  if (flags.group !== undefined && (flags.onetime === true || variableSignal !== undefined))
     throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')
-  const { wait, upcase } = flags
-  const optional = allowedMissingPrefixes(flags, prefixes)
-  const isInGroup = flags.group !== undefined
-  const supervisor = createSupervisor(flags, argv, log)
-  const signal = flags.restart === true ? undefined : flags.signal
-  const onChange = async (variables: NodeJS.ProcessEnv, index?: number): Promise<void> => {
-    supervisor.env = { ...(flags.pristine !== true && process.env), ...variables }
-    if (supervisor.startCount === 0) return supervisor.start()
-    log.info({ index, signal }, `keys have changed: ${signal === undefined ? 'restarting' : 'signalling'} the command`)
-    await (signal === undefined ? supervisor.start() : supervisor.reload(signal))
+  return {
+    argv,
+    flags,
+    variables: { ...variablesOf(flags, prefixes), splayMs: flags.group === undefined ? (flags.splay ?? 0) : 0 },
+    environmentOf: (variables) => ({ ...(flags.pristine !== true && process.env), ...variables }),
+    changes: { variableSignal },
+    check: healthCheckOf(flags),
+    lifecycle: lifecycleOf(flags),
+    group: groupOf(flags, flags.wait),
+    cacheId: ['env', prefixes],
+    connection: await resolveClientOptions(flags),
   }
-  const connection = await resolveClientOptions(flags)
-  using signals = new SignalHandlers()
-  signals.onStopSignal(supervisor, () => supervisor.forceStop('SIGKILL'))
-  signals.on(FORWARDED_SIGNALS, (forwarded) => supervisor.forwardSignal(forwarded))
-  await using cache = createStateCache(flags, 'env', prefixes, log, connection)
-  const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
-  const env = new EnvFollower({
-    cache,
-    prefixes,
-    optionalPrefixes: optional,
-    isInGroup,
-    upcase,
-    splayMs,
-    wait,
-    onChange,
-    log,
-  })
-  const storeHealth = new StoreHealth(log, cache)
-  await using client = new MusterClient({ ...connection, logger: log, hooks: storeHealth.hooks })
-  const source = new DocumentSource(client, log)
-  const group = joinGroupIfGiven(flags, { client, supervisor, wait, log })
-  if (flags.onetime === true) {
-    const keys = new FetchedKeys(source)
-    await keys.prepare(prefixes, supervisor.shutdownSignal)
-    if (supervisor.shutdownSignal.aborted) return 1
-    await onChange(env.readOnce(keys))
-    return await supervisor.done
-  }
-  const follower = new PathWatcher(source, log)
-  await follower.follow(new Set(prefixes))
-  env.follow(follower, group?.attach(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.shutdownSignal)
-  const status = await supervisor.done
-  await group?.close()
-  await follower.close()
-  return status
 }

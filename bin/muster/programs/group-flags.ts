@@ -5,11 +5,13 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type HealthCheck, resolveCheck } from '../../../src/agents/register/checks/check.ts'
 import { listCheckForms, usesInstanceAddress } from '../../../src/agents/register/checks/kinds.ts'
-import { type GroupOptions, RolloutGroup } from '../../../src/agents/rollout/group.ts'
+import type { DebounceWait } from '../../../src/agents/render/duration.ts'
+import type { GroupOptions } from '../../../src/agents/rollout/group.ts'
+import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { REPORT_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { parseGroupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOptionsOf } from '../services/check-flags.ts'
-import { collectPaths, parseDurationFlag } from './program-flags.ts'
+import { collectPaths, type KillFlags, parseDurationFlag } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
   /** The name of the rollout group. */
@@ -26,7 +28,7 @@ export interface GroupFlags extends CheckFlags {
 }
 
 export const SETTLE_MS_DEFAULT = 10_000
-export const START_TIMEOUT_MS_DEFAULT = 30_000
+const START_TIMEOUT_MS_DEFAULT = 30_000
 /** Seconds. */
 export const CHECK_DEFAULTS = { interval: 1, timeout: 5 } as const
 const BATCH_FRACTION_DEFAULT = 0.25
@@ -60,36 +62,45 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
   addHealthOptions(command, '1s')
 }
 
-type GroupDependencies = Omit<GroupOptions, 'group' | 'name' | 'batchFraction' | 'live' | 'settleMs' | 'ttlSeconds'>
-
-/** Returns undefined without `--group`. @throws Error when other flags require `--group`. */
-export function joinGroupIfGiven(flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup | undefined {
-  if (flags.group !== undefined) return joinGroup(flags.group, flags, dependencies)
-  if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
-    return undefined
-  throw new Error('--check, --name, --share, --live and --start-timeout need --group')
+/** The part of the pipeline that takes turns with the other copies. */
+export interface GroupPart extends Omit<GroupOptions, 'client' | 'supervisor' | 'log'> {
+  /** For a program that gets traffic: how many copies must keep serving, and whether a change interrupts this one. */
+  readonly limits?: { readonly minHealthy: number; readonly restarts: boolean }
 }
 
-export function joinGroup(group: string, flags: GroupFlags, dependencies: GroupDependencies): RolloutGroup {
-  const {
-    name = `${hostname()}:${process.pid}`,
-    share = BATCH_FRACTION_DEFAULT,
-    live = [],
-    settle: settleMs = SETTLE_MS_DEFAULT,
-  } = flags
-  return new RolloutGroup({
-    ...dependencies,
+/** Returns undefined without `--group`. @throws Error when other flags require `--group`. */
+export function groupOf(flags: GroupFlags, wait: DebounceWait): GroupPart | undefined {
+  const { group, name = `${hostname()}:${process.pid}`, share = BATCH_FRACTION_DEFAULT, live = [] } = flags
+  if (group === undefined) {
+    if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
+      return undefined
+    throw new Error('--check, --name, --share, --live and --start-timeout need --group')
+  }
+  const settleMs = flags.settle ?? SETTLE_MS_DEFAULT
+  return {
     group,
     name: name.slice(0, NAME_CHARS_MAX),
     batchFraction: share,
     live,
     settleMs,
     ttlSeconds: REPORT_TTL_SECONDS,
-  })
+    wait,
+  }
+}
+
+/** The supervisor's settings. Its check serves only rollouts, unless the caller overrides that. */
+export function lifecycleOf(flags: Omit<GroupFlags, 'group'> & KillFlags): Partial<Supervisor['settings']> {
+  return {
+    check: flags.check === undefined ? 'none' : 'for rollouts',
+    startTimeoutMs: flags.startTimeout ?? START_TIMEOUT_MS_DEFAULT,
+    stopSignal: flags.killSignal,
+    killTimeoutMs: flags.killTimeout,
+    abandonTimeoutMs: flags.killTimeout,
+  }
 }
 
 /** Builds the health check for a program whose port is unknown, so the check must have a full address. */
-export function healthCheckOf(flags: GroupFlags): HealthCheck | undefined {
+export function healthCheckOf(flags: CheckFlags): HealthCheck | undefined {
   const options = checkOptionsOf(flags)
   if (options === undefined) return undefined
   if (usesInstanceAddress(options))

@@ -2,13 +2,14 @@
 import { InvalidArgumentError, Option } from 'commander'
 import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../../../src/agents/render/duration.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
-import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
+import type { VariableSettings } from '../../../src/agents/run/configuration.ts'
 import { keyPath } from '../cli/connection.ts'
 import { parseTimeMs } from '../cli/go-values.ts'
+import { type ScopeFlags, scopeOption } from './scope-flag.ts'
 
 const WAIT_DEFAULT: DebounceWait = { minMs: 1_000, maxMs: 10_000 }
 
-export interface KillFlags {
+export interface KillFlags extends ScopeFlags {
   readonly killSignal: NodeJS.Signals
   readonly killTimeout: number
 }
@@ -22,11 +23,8 @@ export function killOptions(seconds = 10): readonly Option[] {
     new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
       .argParser(parseDurationFlag)
       .default(seconds * 1000, `${seconds}s`),
+    scopeOption(),
   ]
-}
-
-export function stopSettingsOf({ killSignal, killTimeout }: KillFlags): Partial<Supervisor['settings']> {
-  return { stopSignal: killSignal, killTimeoutMs: killTimeout, abandonTimeoutMs: killTimeout }
 }
 
 export interface EnvironmentFlags {
@@ -54,14 +52,14 @@ export function environmentOptions(): readonly Option[] {
 }
 
 /** @throws Error when a value of `--allow-missing` is not one of the prefixes. */
-export function allowedMissingPrefixes(
-  { allowMissing = [] }: EnvironmentFlags,
+export function variablesOf(
+  { allowMissing = [], upcase, wait }: EnvironmentFlags,
   prefixes: readonly string[],
-): readonly string[] {
+): VariableSettings {
   const unknownPrefix = allowMissing.find((prefix) => !prefixes.includes(prefix))
   if (unknownPrefix !== undefined)
     throw new Error(`--allow-missing ${unknownPrefix} is not one of the prefixes: ${prefixes.join(', ')}`)
-  return allowMissing
+  return { prefixes, optionalPrefixes: allowMissing, upcase, wait, splayMs: 0 }
 }
 
 /** A commander parser for a repeatable option whose value is a key path. */

@@ -22,8 +22,19 @@ import {
  */
 const LINGER_MS_DEFAULT = 5_000
 const KILL_SECONDS_DEFAULT = 30
+/** What `--dev` implies. The short wait only joins the writes of one script. */
+const DEV_DEFAULTS = { group: false, linger: 0, wait: { minMs: 50, maxMs: 500 } }
 
-export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFlags, CacheFlags, EnvironmentFlags {
+export interface RunFlags
+  extends AgentFlags,
+    InstanceFlags,
+    Omit<GroupFlags, 'group'>,
+    KillFlags,
+    CacheFlags,
+    EnvironmentFlags {
+  /** False for `--no-group`. */
+  readonly group?: string | false
+  readonly dev?: boolean
   readonly config?: readonly string[]
   readonly confdir?: string
   readonly reloadSignal?: NodeJS.Signals
@@ -48,11 +59,15 @@ Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended 
 Examples:
   muster run shop --port 8080 --check /health -- ./shop
   muster run mailer -- ./mailer
+  muster run shop --dev --port 8080 -- npm start
   muster run edge --port 80 --confdir ./confd --reload-signal HUP --kill-signal QUIT -- nginx -g 'daemon off;'`
 
 export function addRunOptions(command: Command): Command {
   addInstanceOptions(command)
   const options = [
+    new Option('--dev', 'for local development: no waits, no group, and your variables override keys').implies(
+      DEV_DEFAULTS,
+    ),
     new Option(
       '--config <PREFIX>',
       'keys to pass as variables; may be repeated, and later ones win (default: /config/NAME, if it exists)',
@@ -73,6 +88,7 @@ export function addRunOptions(command: Command): Command {
   ]
   for (const option of options) command.addOption(option)
   addGroupOptions(command, 'its instance id, or HOST:PID for a worker')
+  command.option('--no-group', 'restart at each change, without a rollout; this works with etcd too')
   return addRegistrationOptions(command).addHelpText('after', HELP)
 }
 

@@ -1,16 +1,11 @@
-/**
- * The flags that the registration agents (`muster register` and `muster registrator`) share, and the folder of their control sockets.
- */
+/** The flags that the registration agents (`muster register` and `muster registrator`) share. */
 
-import { tmpdir, userInfo } from 'node:os'
-import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { parseLayouts } from '../../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
 import { type RegistrationSettingsWithTtl, resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
-import { firstEnv, musterEnv } from '../cli/endpoints.ts'
 import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 
 export const RESYNC_S_DEFAULT = 60
@@ -104,12 +99,4 @@ export function registrationSettingsOf(
     ...(location.prefix === undefined ? {} : { prefix: location.prefix }),
     ...(location.domain === undefined ? {} : { domain: location.domain }),
   })
-}
-
-/** Returns the folder of this user's agent sockets. It prefers the session's runtime directory, which other users cannot write to. */
-export function agentSocketFolder(): string {
-  const sessionDirectory = firstEnv('XDG_RUNTIME_DIR')
-  const defaultFolder =
-    sessionDirectory === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(sessionDirectory, 'muster')
-  return musterEnv('RUNTIME_DIR') ?? defaultFolder
 }

@@ -7,7 +7,7 @@ import type { Command } from 'commander'
 import { drainViaAgent, fetchAgentReports, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { printNotice, runCommand } from '../cli/exit.ts'
 import { print, printLine } from '../cli/output.ts'
-import { agentSocketFolder } from './agent-flags.ts'
+import { runtimeFolder } from '../cli/runtime-folder.ts'
 
 const HELP = `
 Agents are the muster run, register and registrator processes that run as this user. Their sockets are in
@@ -42,7 +42,7 @@ export function addAgent(program: Command): void {
     .description('check the registered keys now, and repair them')
     .action(() =>
       queryAllAgents(async (onNoResponse) => {
-        const count = await resyncAll(agentSocketFolder(), onNoResponse)
+        const count = await resyncAll(runtimeFolder(), onNoResponse)
         print(`${count} agents were told`)
         return count
       }),
@@ -52,7 +52,7 @@ export function addAgent(program: Command): void {
     .description('print the status of all agents as JSON, even while the store is unreachable')
     .action(() =>
       queryAllAgents(async (onNoResponse) => {
-        const agents = (await fetchAgentReports(agentSocketFolder(), onNoResponse)).map(({ report }) => report)
+        const agents = (await fetchAgentReports(runtimeFolder(), onNoResponse)).map(({ report }) => report)
         print(JSON.stringify({ agents }, undefined, 2))
         return agents.length
       }),
@@ -60,7 +60,7 @@ export function addAgent(program: Command): void {
 }
 
 async function drain(name: string, id: string | undefined, drained: boolean): Promise<number> {
-  const { status, body } = await drainViaAgent(agentSocketFolder(), name, id, drained)
+  const { status, body } = await drainViaAgent(runtimeFolder(), name, id, drained)
   if (status === 200) {
     printLine(`${body['id']}: ${body['status']}`)
     return 0

@@ -1,7 +1,8 @@
 /**
  * `muster register`: registers one service of this machine, or all services in a file, and optionally runs a command.
  *
- * This file has the flags. `agent-run.ts` runs the agent, and `src/agents/register/` writes the registrations.
+ * This file has the flags. `agent-run.ts` runs the agent, or `../programs/pipeline.ts` if there is a command.
+ * `src/agents/register/` writes the registrations.
  */
 
 import process from 'node:process'
@@ -19,13 +20,15 @@ import { resolveClientOptions } from '../cli/connection.ts'
 import { parseTimeUpToDayMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
 import { print, printNames } from '../cli/output.ts'
+import type { Pipeline } from '../programs/pipeline.ts'
+import { type ScopeFlags, scopeOption } from '../programs/scope-flag.ts'
 import { type AgentFlags, addAgentOptions, registrationSettingsOf } from './agent-flags.ts'
-import { type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
+import { AGENT_CONNECTION, type AgentServiceSource, type AgentSourceContext, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOptionsOf } from './check-flags.ts'
 import { FileServices } from './file-services.ts'
 import { addInstanceOptions, type InstanceFlags, serviceOptionsOf } from './instance-flags.ts'
 
-interface RegisterFlags extends AgentFlags, CheckFlags, InstanceFlags {
+interface RegisterFlags extends AgentFlags, CheckFlags, InstanceFlags, ScopeFlags {
   readonly permanent?: boolean
   readonly file?: string
   readonly linger: number
@@ -86,6 +89,7 @@ export function addRegister(program: Command): void {
       parseTimeUpToDayMs,
       0,
     )
+    .addOption(scopeOption())
   withArgumentRules(addAgentOptions(command), { allowsDashArguments: false })
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, commandArgs: readonly string[], _options: object, self: Command) => {
@@ -133,18 +137,27 @@ async function run(
     for (const { instance } of services) print(`${printable(instance.id)}: registered`)
     return 0
   }
-  const instances = services.map(({ instance }) => instance)
-  const program = command.length === 0 ? undefined : { argv: command, instances, lingerMs: flags.linger }
-  return runAgent({
-    log,
+  const connection = await resolveClientOptions(flags)
+  const reread = file === undefined ? undefined : read
+  if (command.length === 0)
+    return runAgent({
+      log,
+      flags,
+      settings,
+      connection,
+      createSource: (context) => fileSource(context, services, reread),
+    })
+  // Loaded only now, because an agent without a command should stay small.
+  const { runPipeline } = await import('../programs/pipeline.ts')
+  const { ProgramRegistration } = await import('../programs/registration-part.ts')
+  const pipeline: Pipeline = {
+    argv: command,
     flags,
-    settings,
-    connection: await resolveClientOptions(flags),
-    createSource: (context) => fileSource(context, services, file === undefined ? undefined : read),
-    program,
-    // A command is restarted together with its agent, so it must pass its health check again.
-    restoresHealthAtStart: program === undefined,
-  })
+    lifecycle: { lingerMs: flags.linger, unlistTimeoutMs: flags.shutdownTimeout },
+    registration: (context) => new ProgramRegistration({ ...context, flags, settings, services, reread }),
+    connection: { ...connection, ...AGENT_CONNECTION },
+  }
+  return runPipeline(pipeline, log)
 }
 
 /** @param read Rereads the services file. Undefined if there is no file. */

@@ -153,7 +153,6 @@ async function run(registryText: string | undefined, givenFlags: RegistratorFlag
     settings,
     connection: await connectionTo(registry, flags),
     createSource: (context) => engineSource(context, { engine, rules, flags, settings, services, read, notes }),
-    restoresHealthAtStart: true,
   })
 }
 

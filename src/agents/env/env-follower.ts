@@ -33,7 +33,7 @@ export interface EnvFollowerOptions {
    */
   readonly splayMs: number
   /** Also called with the initial variables. If it throws, the program still has the old ones. */
-  readonly onChange: (variables: ProgramEnvironment, index: number) => Promise<void>
+  readonly onChange: (variables: ProgramEnvironment) => Promise<void>
   readonly log: Log
   readonly cache?: StateCache | undefined
 }
@@ -105,7 +105,8 @@ export class EnvFollower implements KeyConsumer {
           snapshots = read()
           update = this.#detectChange(snapshots)
         }
-        if (update !== undefined) await this.#applyEnvironment(update.environment, update.index)
+        if (update !== undefined) await this.#options.onChange(update)
+        this.#current = update ?? this.#current
         if (snapshots !== undefined && !signal.aborted)
           this.lastGood.recordGood(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
@@ -119,18 +120,9 @@ export class EnvFollower implements KeyConsumer {
     })
   }
 
-  #detectChange(
-    snapshots: readonly Snapshot[] | undefined,
-  ): { readonly environment: ProgramEnvironment; readonly index: number } | undefined {
-    if (snapshots === undefined) return undefined
-    const environment = this.#buildEnvironment(snapshots)
-    if (this.#current !== undefined && isDeepStrictEqual(this.#current, environment)) return undefined
-    return { environment, index: Math.max(...snapshots.map(({ index }) => index)) }
-  }
-
-  async #applyEnvironment(environment: ProgramEnvironment, index: number): Promise<void> {
-    await this.#options.onChange(environment, index)
-    this.#current = environment
+  #detectChange(snapshots: readonly Snapshot[] | undefined): ProgramEnvironment | undefined {
+    const environment = snapshots && this.#buildEnvironment(snapshots)
+    return isDeepStrictEqual(this.#current, environment) ? undefined : environment
   }
 
   #buildEnvironment(snapshots: readonly Snapshot[]): ProgramEnvironment {

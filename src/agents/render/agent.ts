@@ -17,7 +17,7 @@ import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type Rollo
 import { LastGoodKeys } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
-import { type JobSettings, TemplateJob } from './template-job.ts'
+import { type FileCrash, type JobSettings, TemplateJob } from './template-job.ts'
 
 /** The longest delay that a timer supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -96,11 +96,11 @@ export class RenderAgent implements KeyConsumer {
     }
   }
 
-  /** Restores the files with which the command last ran. See `GoodFiles`. */
-  async restore(): Promise<void> {
+  /** Puts back the files with which the command last ran. */
+  async restore(crash: FileCrash): Promise<void> {
     this.lastGood.discardPending()
     await this.#reloading
-    await Promise.all(this.#groups.map((group) => group.restore()))
+    await Promise.all(this.#groups.map((group) => group.restore(crash)))
     // The command may have exited before the attempt that restarted it had finished.
     this.lastGood.discardPending()
   }

@@ -10,11 +10,10 @@ import { Debounce } from './debounce.ts'
 import type { DebounceWait } from './duration.ts'
 import type { Snapshot } from './feed.ts'
 import { FileSwap, type StagedJob } from './file-swap.ts'
-import type { GoodFiles } from './good-files.ts'
 import { FollowedKeys, type KeySource } from './key-source.ts'
 import { LastGoodKeys } from './last-good.ts'
 import { targetsChild } from './reload.ts'
-import type { JobSettings, TemplateJob } from './template-job.ts'
+import type { FileCrash, FileTexts, JobSettings, TemplateJob } from './template-job.ts'
 
 /** How long a running check or reload may still take at shutdown. An interrupted reload is worse than none. */
 const STOP_MS_MAX = 10_000
@@ -52,7 +51,7 @@ export class FileGroup {
   readonly #dirtyJobs = new Set<TemplateJob>()
   #running: Promise<boolean> | undefined
   /** Set if these files are read by a command that is restarted on changes. */
-  readonly #goodFiles: GoodFiles | undefined
+  readonly #rollback: JobSettings['rollback']
   #changedDuringRun = false
   #retryTimer: NodeJS.Timeout | undefined
 
@@ -68,7 +67,7 @@ export class FileGroup {
     this.#keys = keys
     this.#settings = settings
     this.#hooks = hooks
-    this.#goodFiles = jobs.some(({ resource }) => targetsChild(resource.reload)) ? settings.goodFiles : undefined
+    this.#rollback = jobs.some(({ resource }) => targetsChild(resource.reload)) ? settings.rollback : undefined
     const longest = (field: keyof DebounceWait): number => Math.max(...jobs.map(({ resource }) => resource.wait[field]))
     this.wait = { minMs: longest('minMs'), maxMs: longest('maxMs') }
     this.#debounce = new Debounce(this.wait, () => void this.#startAttempt())
@@ -101,18 +100,18 @@ export class FileGroup {
   }
 
   /** Restores the command's last good files from memory, since the store may be unreachable. Never rejects. */
-  async restore(): Promise<void> {
-    const goodFiles = this.#goodFiles
-    if (goodFiles === undefined) return
+  async restore(crash: FileCrash): Promise<void> {
+    if (this.#rollback === undefined) return
     while (this.#running !== undefined) await this.#running
     if (this.#shutdown.signal.aborted) return
-    const jobs = this.jobs.filter(({ resource }) => goodFiles.lastGoodTexts.has(resource.dest))
+    this.#rollback.crash = crash
+    const jobs = this.jobs.filter(({ resource }) => crash.good.has(resource.dest))
     this.#running = this.#replaceFiles(
-      new Map(jobs.map((job) => [job, goodFiles.lastGoodTexts.get(job.resource.dest) as string])),
+      new Map(jobs.map((job) => [job, crash.good.get(job.resource.dest) as string])),
     ).then((failure) => {
       this.#running = undefined
       for (const job of jobs) {
-        job.recordFailure(failure?.error ?? goodFiles.error, {
+        job.recordFailure(failure?.error ?? crash.error, {
           fileState:
             failure === undefined ? 'the last good file is back in place' : 'cannot put the last good file back',
         })
@@ -182,7 +181,7 @@ export class FileGroup {
       if (failure === undefined) {
         job.recordSuccess(snapshots)
         if (!this.#settings.noop)
-          this.#lastGood.recordGood(job.resource.dest, job.resource.keys, snapshots, this.#goodFiles?.settleMs)
+          this.#lastGood.recordGood(job.resource.dest, job.resource.keys, snapshots, this.#rollback?.settleMs)
       } else {
         const { error, failedJob, fileStates } = failure
         job.recordFailure(error, {
@@ -237,11 +236,21 @@ export class FileGroup {
     const texts = new Map<TemplateJob, string>()
     try {
       for (const [job, snapshots] of inputs) texts.set(job, await job.render(snapshots))
-      if (this.#goodFiles?.hasCrashedWith(byDest(texts)) === true) throw this.#goodFiles.error
+      this.#refuseIfCrashed(texts)
     } catch (error) {
       return { error, failedJob: inputs[texts.size]?.[0], fileStates: new Map() }
     }
     return this.#replaceFiles(texts)
+  }
+
+  /** Files that have crashed the program are not tried again until one of them has changed. @throws RenderError */
+  #refuseIfCrashed(texts: ReadonlyMap<TemplateJob, string>): void {
+    const rollback = this.#rollback
+    if (rollback?.crash === undefined) return
+    const areIn = (files: FileTexts): boolean =>
+      [...texts].every(([job, text]) => files.get(job.resource.dest) === text)
+    if (!areIn(rollback.crash.bad)) rollback.crash = undefined
+    else if (!areIn(rollback.crash.good)) throw rollback.crash.error
   }
 
   async #replaceFiles(texts: ReadonlyMap<TemplateJob, string>): Promise<RenderFailure | undefined> {
@@ -250,8 +259,7 @@ export class FileGroup {
     const stagedJobs: StagedJob[] = []
     try {
       for (const [job, text] of texts) stagedJobs.push({ job, staged: await job.stage(text) })
-      const run = (): Promise<void> => swap.run(stagedJobs)
-      if (!noop) await (this.#goodFiles?.trackPlacement(byDest(texts), run) ?? run())
+      if (!noop) await swap.run(stagedJobs)
       return undefined
     } catch (error) {
       return { error, failedJob: [...texts.keys()][stagedJobs.length] ?? swap.failedJob, fileStates: swap.fileStates }
@@ -263,8 +271,4 @@ export class FileGroup {
       }
     }
   }
-}
-
-function byDest(texts: ReadonlyMap<TemplateJob, string>): ReadonlyMap<string, string> {
-  return new Map([...texts].map(([{ resource }, text]) => [resource.dest, text]))
 }

@@ -35,6 +35,8 @@ export interface KeyConsumer {
   readonly problem: string | undefined
   /** The template resource that has the problem, with the code of its error. */
   readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
+  /** A change is reloaded without a `check_cmd`. */
+  readonly reloadsUnchecked?: boolean
   /** Records the last keys that worked. `setTrusted` sets whether the keys in use may be recorded. */
   readonly lastGood: { setTrusted(isTrusted: boolean): void }
 }

@@ -150,7 +150,7 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
 }
 
 /** The size limit for the file that is replaced. It is more than a template can write. */
-const EXISTING_BYTES_MAX = 256 * 1024 * 1024
+export const EXISTING_BYTES_MAX = 256 * 1024 * 1024
 
 async function readExisting(dest: string): Promise<ExistingFile | undefined> {
   try {

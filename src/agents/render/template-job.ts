@@ -11,12 +11,21 @@ import type { Log } from '../../platform/logger.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
 import { RenderError } from './errors.ts'
 import type { Snapshot } from './feed.ts'
-import type { GoodFiles } from './good-files.ts'
 import type { ReloadPorts } from './reload.ts'
 import { parseConfdTemplate, type RenderTextOptions, renderText } from './render-text.ts'
 import type { TemplateResource } from './resource.ts'
 import { type StagedFile, stageFile } from './stage.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
+
+/** The contents of files, by path. */
+export type FileTexts = ReadonlyMap<string, string>
+
+/** Files that have crashed the program, and those that were put back. */
+export interface FileCrash {
+  readonly bad: FileTexts
+  readonly good: FileTexts
+  readonly error: RenderError
+}
 
 /** The settings that all jobs share. */
 export interface JobSettings {
@@ -30,8 +39,8 @@ export interface JobSettings {
   readonly hasLogin: boolean
   readonly host: Omit<RenderTextOptions, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
-  /** With `--restart`, keeps the last files that the program ran with successfully. */
-  readonly goodFiles?: GoodFiles | undefined
+  /** Set if a crash within `settleMs` of a restart puts the last good files back. */
+  readonly rollback?: { readonly settleMs: number; crash?: FileCrash | undefined } | undefined
   /** Whether the agent takes part in a rollout group (`--group`). */
   readonly isInGroup?: boolean
   readonly log: Log
@@ -182,9 +191,9 @@ export class TemplateJob {
    * instances in a rollout group, or retry a file that crashes the program for ever.
    */
   #clockFor(snapshots: readonly Snapshot[]): () => number {
-    const { host, isInGroup, goodFiles } = this.#settings
-    if (isInGroup !== true && goodFiles === undefined) return host.nowMs
-    const last = isInGroup === true || goodFiles?.error !== undefined ? this.#rendered : undefined
+    const { host, isInGroup, rollback } = this.#settings
+    if (isInGroup !== true && rollback === undefined) return host.nowMs
+    const last = isInGroup === true || rollback?.crash !== undefined ? this.#rendered : undefined
     const atMs = last !== undefined && haveSameValues(last.snapshots, snapshots) ? last.atMs : host.nowMs()
     this.#rendered = { snapshots, atMs }
     return () => atMs

@@ -9,7 +9,6 @@ import { trustedReason } from '../../platform/public-reason.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { DebounceWait } from '../render/duration.ts'
 import type { PathWatcher } from '../render/follower.ts'
-import type { GoodFiles } from '../render/good-files.ts'
 import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../render/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Participant } from './participant.ts'
@@ -19,10 +18,6 @@ import { VersionedKeys } from './versioned-keys.ts'
 
 export interface GroupOptions extends Omit<ParticipantOptions, 'paths' | 'program'> {
   readonly supervisor: Supervisor
-  /** Restores the program's files after a failure that no version caused, such as a typo in a template. */
-  readonly goodFiles?: GoodFiles | undefined
-  /** Whether a change is reloaded without a `check_cmd`. */
-  readonly reloadsWithoutCheck?: () => boolean
   /** Keys with a TTL are rolled out too, unless their path is exempt from rollouts (`--live`). */
   readonly rollsOutTtlKeys?: boolean
   /** Changes within this debounce time become one version. */
@@ -52,9 +47,12 @@ export class RolloutGroup implements RolloutGate {
       this.#current?.participant.wake()
     })
     options.supervisor.mayRecover = () => this.#current?.participant.trials.mayRecover === true
-    if (options.goodFiles !== undefined)
-      options.goodFiles.willRolloutRollBack = () => this.#current?.participant.trials.isOnTrial === true
     options.supervisor.shutdownSignal.addEventListener('abort', () => void this.close())
+  }
+
+  /** Whether the group rolls the program back if it fails now. */
+  get isOnTrial(): boolean {
+    return this.#current?.participant.trials.isOnTrial === true
   }
 
   attach(follower: PathWatcher, followed: readonly string[], consumer: KeyConsumer): KeySource {
@@ -113,7 +111,7 @@ export class RolloutGroup implements RolloutGate {
   }
 
   #programOf(keys: VersionedKeys, consumer: KeyConsumer): ManagedProgram {
-    const { supervisor, goodFiles, reloadsWithoutCheck } = this.#options
+    const { supervisor } = this.#options
     return {
       newest: () => (keys === this.#current?.keys ? this.#readNewest() : undefined),
       debounced: () => {
@@ -128,7 +126,7 @@ export class RolloutGroup implements RolloutGate {
         await consumer.refresh(isOnTrial)
         if (keys.settings !== settings) return
         keys.isSwitching = false
-        if (wasDown && supervisor.startCount === startCount) await (goodFiles?.restart() ?? supervisor.start())
+        if (wasDown && supervisor.startCount === startCount) await supervisor.start()
       },
       problem: () => diagnosisOf(consumer),
       // The text is safe to publish: the supervisor writes it itself, and receives only the public reason of a check.
@@ -136,14 +134,11 @@ export class RolloutGroup implements RolloutGate {
         supervisor
           .runTrial(forMs, signal)
           .then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
-      vitals: () => (goodFiles?.isRestoring === true ? { uptimeMs: 0, check: 'pending' } : supervisor.vitals),
+      vitals: () => supervisor.vitals,
       hasStarted: () => supervisor.startCount > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,
-      isUnchecked: () => supervisor.settings.check === 'none' && reloadsWithoutCheck?.() === true,
-      setTrusted: (isGood) => {
-        consumer.lastGood.setTrusted(isGood)
-        goodFiles?.setTrusted(isGood)
-      },
+      isUnchecked: () => supervisor.settings.check === 'none' && consumer.reloadsUnchecked === true,
+      setTrusted: (isGood) => consumer.lastGood.setTrusted(isGood),
     }
   }
 }

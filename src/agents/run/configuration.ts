@@ -1,37 +1,42 @@
 /**
- * Delivers the environment variables and the files of one program as a single configuration.
+ * Delivers the environment variables and the files of one program as a single configuration. Both parts are optional.
  *
- * A version reaches the program with one restart or one reload, after all files are written. A restart happens only when the rollout gives
- * this instance its update slot. At any other time all instances would restart at once, for the same reason.
+ * The program starts when all parts are complete. A version of a rollout reaches it with one restart or one reload, after all files are
+ * written.
  */
 
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
-import { EnvFollower } from '../env/env-follower.ts'
-import type { DebounceWait } from '../render/duration.ts'
+import { EnvFollower, type EnvFollowerOptions } from '../env/env-follower.ts'
+import type { ProgramEnvironment } from '../env/environment.ts'
+import type { RenderAgent } from '../render/agent.ts'
 import type { PathWatcher } from '../render/follower.ts'
-import type { KeyConsumer, KeySource, RolloutGate } from '../render/key-source.ts'
+import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../render/key-source.ts'
+import type { RolloutGroup } from '../rollout/group.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
+import type { FileRollback } from './file-rollback.ts'
 
-type EnvVariables = Readonly<Record<string, string>>
+export type VariableSettings = Pick<EnvFollowerOptions, 'prefixes' | 'optionalPrefixes' | 'upcase' | 'wait' | 'splayMs'>
 
-export interface ConfigurationOptions {
+/** How a change reaches the running program. Without a signal, it is restarted. */
+export interface ChangeRules {
+  /** For changed variables. */
+  readonly variableSignal?: NodeJS.Signals | undefined
+  /** For a changed file. A template's own `reload_signal` overrides it, unless `alwaysRestarts`. */
+  readonly fileSignal?: NodeJS.Signals | undefined
+  readonly alwaysRestarts?: boolean
+  /** A restart waits for this instance's update slot. At any other time all instances would restart at once, for the same reason. */
+  readonly restartsOnlyInRollouts?: boolean
+}
+
+export interface ConfigurationOptions extends ChangeRules {
   readonly supervisor: Supervisor
-  readonly group: RolloutGate
-  readonly prefixes: readonly string[]
-  /** The prefixes that need not exist. */
-  readonly optionalPrefixes: readonly string[]
-  /** Convert variable names to upper case. */
-  readonly upcase: boolean
-  readonly wait: DebounceWait
-  /** The program's other environment variables. Variables from keys override them. */
-  readonly baseEnv: () => NodeJS.ProcessEnv
-  /** Sent when a file has changed. Undefined: the program is restarted. */
-  readonly reloadSignal: NodeJS.Signals | undefined
-  /** The keys are read with a login, so other users of this machine may not be allowed to see them. */
-  readonly hasLogin: boolean
+  readonly group: RolloutGroup | undefined
+  readonly variables: VariableSettings | undefined
+  /** Builds the program's complete environment. */
+  readonly environmentOf: (variables: ProgramEnvironment) => NodeJS.ProcessEnv
   readonly cache: StateCache | undefined
   readonly log: Log
 }
@@ -39,16 +44,17 @@ export interface ConfigurationOptions {
 export class ProgramConfiguration implements RolloutGate, KeyConsumer {
   readonly lastGood = {
     setTrusted: (isTrusted: boolean): void => {
-      for (const part of [this.#env, this.#files]) part?.lastGood.setTrusted(isTrusted)
+      for (const part of [this.#env?.lastGood, this.#files?.lastGood, this.#rollback]) part?.setTrusted(isTrusted)
     },
   }
   readonly #options: ConfigurationOptions
-  readonly #env: EnvFollower
-  #files: KeyConsumer | undefined
+  readonly #env: EnvFollower | undefined
+  #files: RenderAgent | undefined
+  #rollback: FileRollback | undefined
   #areFilesReady = false
-  #variables: EnvVariables | undefined
+  #variables: ProgramEnvironment | undefined
   /** The variables of the last version that reached the program. Undefined until the program has started. */
-  #delivered: EnvVariables | undefined
+  #delivered: ProgramEnvironment | undefined
   /** The signals or the restart that changed files still require. */
   readonly #pendingActions = new Set<NodeJS.Signals | 'restart'>()
   #isSwitching = false
@@ -56,46 +62,60 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
   #deliveryError: string | undefined
 
   constructor(options: ConfigurationOptions) {
+    const { variables, group, cache, log, restartsOnlyInRollouts } = options
     this.#options = options
-    const onChange = async (variables: EnvVariables): Promise<void> => {
-      this.#variables = variables
-      await this.#startIfComplete()
+    const onChange = async (changed: ProgramEnvironment): Promise<void> => {
+      this.#variables = changed
+      if (this.#delivered === undefined) await this.#startIfComplete()
+      else if (!this.#isSwitching && restartsOnlyInRollouts !== true) await this.#deliver()
     }
-    this.#env = new EnvFollower({ ...options, isInGroup: true, splayMs: 0, onChange })
+    this.#env = variables && new EnvFollower({ ...variables, isInGroup: group !== undefined, onChange, cache, log })
+    this.#variables = variables === undefined ? {} : undefined
   }
 
   get problem(): string | undefined {
-    return this.#files?.problem ?? this.#env.problem ?? this.#deliveryError
+    return this.#files?.problem ?? this.#env?.problem ?? this.#deliveryError
   }
 
   get failedTemplate(): KeyConsumer['failedTemplate'] {
     return this.#files?.failedTemplate
   }
 
-  /** Call this once. @param paths The paths that the files use, and the prefixes. */
-  attach(follower: PathWatcher, paths: readonly string[], files?: KeyConsumer): KeySource {
-    const { group, supervisor } = this.#options
+  get reloadsUnchecked(): boolean {
+    const isChecked = this.#files?.jobs.some(({ resource }) => resource.checkCommand !== undefined)
+    return this.#options.fileSignal !== undefined && isChecked === false
+  }
+
+  useFiles(files: RenderAgent, rollback: FileRollback | undefined): void {
     this.#files = files
-    this.#areFilesReady = files === undefined
-    const keys = group.attach(follower, paths, this)
-    this.#env.follow(follower, keys, supervisor.shutdownSignal)
+    this.#rollback = rollback
+  }
+
+  /** Follows the keys. With variables, call it only once. @param paths The paths that the files use, and the prefixes. */
+  attach(follower: PathWatcher, paths: readonly string[]): KeySource {
+    const { group, supervisor } = this.#options
+    const keys = group?.attach(follower, paths, this) ?? new FollowedKeys(follower)
+    this.#env?.follow(follower, keys, supervisor.shutdownSignal)
     return keys
   }
 
-  /** Call this when every file has been written once. */
-  async filesReady(): Promise<void> {
+  /** Call this when every file has been written once, or there are none. @param keys The variables' keys, if they are not followed. */
+  async start(keys?: KeySource): Promise<void> {
+    if (keys !== undefined) this.#variables = this.#env?.readOnce(keys)
     this.#areFilesReady = true
     await this.#startIfComplete()
   }
 
-  /** Implements `ReloadPorts.notifyChild`. */
-  async fileChanged(signal = this.#options.reloadSignal): Promise<boolean> {
-    const { supervisor, log } = this.#options
+  /** Implements `ReloadPorts.notifyChild`. A program that is not running reads the file when it starts. */
+  async fileChanged(templateSignal: NodeJS.Signals | undefined): Promise<boolean> {
+    const { supervisor, fileSignal, alwaysRestarts, restartsOnlyInRollouts, log } = this.#options
+    const signal = alwaysRestarts === true ? undefined : (templateSignal ?? fileSignal)
     if (!supervisor.isRunning) return false
     if (!this.#isSwitching && signal !== undefined) return supervisor.reload(signal)
-    if (!this.#isSwitching)
-      log.warn({}, 'a file has changed outside a rollout: the program reads it at its next restart')
     this.#pendingActions.add(signal ?? 'restart')
+    if (this.#isSwitching) return true
+    if (restartsOnlyInRollouts !== true) await this.#deliver()
+    else log.warn({}, 'a file has changed outside a rollout: the program reads it at its next restart')
     return true
   }
 
@@ -103,7 +123,7 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
     this.#deliveryError = undefined
     this.#isSwitching = true
     const refresh = ++this.#refreshCount
-    await Promise.all([this.#files?.refresh(), this.#env.refresh()])
+    await Promise.all([this.#files?.refresh(), this.#env?.refresh()])
     // A rollback may have started while this trial was being applied.
     if (refresh !== this.#refreshCount) return
     this.#isSwitching = false
@@ -120,19 +140,28 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
       await this.#deliver()
   }
 
+  /** @throws Error if we lack permission to signal the program. */
   async #deliver(): Promise<void> {
-    const { supervisor, baseEnv, reloadSignal, log } = this.#options
-    const signals = [...this.#pendingActions].filter((one) => one !== 'restart')
-    const isReloaded = reloadSignal !== undefined && signals.length > 0
-    const restarts =
-      this.#pendingActions.has('restart') || (!isReloaded && !isDeepStrictEqual(this.#variables, this.#delivered))
+    const { supervisor, environmentOf, variableSignal, fileSignal, log } = this.#options
+    const before = this.#delivered
+    const actions = new Set(this.#pendingActions)
+    // After a reload of its files, the program keeps its variables until its next start.
+    if (!isDeepStrictEqual(this.#variables, before) && (fileSignal === undefined || actions.size === 0))
+      actions.add((before && variableSignal) ?? 'restart')
     this.#pendingActions.clear()
     this.#delivered = this.#variables
-    supervisor.env = { ...baseEnv(), ...this.#variables }
-    if (restarts) {
-      log.info({}, `${supervisor.isRunning ? 'restarting' : 'starting'} the program`)
-      return supervisor.start()
+    supervisor.env = environmentOf(this.#variables ?? {})
+    try {
+      if (actions.has('restart')) {
+        if (supervisor.isRunning) log.info({}, 'restarting the program')
+        this.#rollback?.endRun()
+        return await supervisor.start()
+      }
+      for (const signal of actions as Set<NodeJS.Signals>)
+        if (await supervisor.reload(signal)) log.info({ signal }, 'reloaded the program')
+    } catch (error) {
+      this.#delivered = before
+      throw error
     }
-    for (const signal of signals) if (await supervisor.reload(signal)) log.info({ signal }, 'reloaded the program')
   }
 }

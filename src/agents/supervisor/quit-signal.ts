@@ -1,5 +1,5 @@
 /**
- * Forwards SIGQUIT to a program that is listed in service discovery.
+ * Takes a program out of service discovery around a signal that may or may not end it: SIGQUIT, or Ctrl-C.
  *
  * nginx and php-fpm close their ports and exit on SIGQUIT, so their addresses must be removed first. Java only prints a thread dump. So
  * instances that keep serving are listed again.
@@ -12,11 +12,12 @@ import type { Supervisor } from './supervisor.ts'
 const QUIT_WAIT_MS = 5_000
 const CONNECT_MS_MAX = 2_000
 
-export async function forwardQuitSignal(supervisor: Supervisor, agent: Agent): Promise<void> {
+/** @param send Sends the signal, unless the terminal has. */
+export async function unlistAroundSignal(supervisor: Supervisor, agent: Agent, send: () => void): Promise<void> {
   const instances = agent.undrainedInstances.filter(({ proto }) => proto === 'tcp')
   const release = new AbortController()
   await supervisor.keepUnlisted(release.signal)
-  supervisor.forwardSignal('SIGQUIT')
+  send()
   await pause(QUIT_WAIT_MS, supervisor.shutdownSignal)
   // If the supervisor has a health check, that check decides whether the program is listed again.
   if (supervisor.settings.check !== 'always' && !supervisor.shutdownSignal.aborted) {

@@ -2,6 +2,7 @@
  * Runs one program, and performs the actions that `Lifecycle` returns. It owns the process, the health check, the timer and the listing. A
  * program is "listed" while its address is in service discovery.
  */
+import { EventEmitter } from 'node:events'
 import process from 'node:process'
 import { Lifecycle } from '../../lifecycle/lifecycle.ts'
 import {
@@ -13,15 +14,14 @@ import {
   type ProgramVitals,
   type StopRequest,
 } from '../../lifecycle/types.ts'
-import { printable } from '../../platform/printable.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
-import { writeStderr } from '../../platform/standard-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
 import type { CheckResult } from '../register/checks/result.ts'
 import { Semaphore } from '../register/semaphore.ts'
-import { forwardSignal, Program, type ProgramOptions } from './program.ts'
+import { Program, type ProgramOptions, report } from './program.ts'
 
 const DEFAULTS: LifecycleSettings = {
   check: 'none',
@@ -48,11 +48,10 @@ export interface SupervisorOptions {
   readonly log?: AgentLog
   /** Publishes the program's state in service discovery. */
   readonly listing?: ServiceListing | undefined
-  /** The message to print if we lack permission to stop the program. Scripts may rely on a command's own wording. */
-  readonly signalErrorMessage?: (error: Error) => string
 }
 
-export class Supervisor {
+/** Emits `start` just after each start of the program. */
+export class Supervisor extends EventEmitter<{ start: [] }> {
   /** The complete environment for the next start. */
   env: NodeJS.ProcessEnv = process.env
   /** Whether another version of the configuration may fix a program that exits now. If not, the supervisor ends. */
@@ -74,8 +73,10 @@ export class Supervisor {
   #signalError: Error | undefined
   #unlistRequests = 0
   #startCount = 0
+  #isRecovering = false
 
   constructor(options: SupervisorOptions = {}) {
+    super()
     this.#options = options
     this.settings = { ...DEFAULTS, ...options.settings }
     this.#lifecycle = new Lifecycle(this.settings)
@@ -97,7 +98,7 @@ export class Supervisor {
   }
 
   get isRunning(): boolean {
-    return this.#program?.tree !== undefined
+    return this.#program?.isRunning === true
   }
 
   /** The program has exited, and waits for `start`. */
@@ -110,7 +111,7 @@ export class Supervisor {
   }
 
   get vitals(): ProgramVitals {
-    return this.#lifecycle.vitals(performance.now())
+    return this.#isRecovering ? { uptimeMs: 0, check: 'pending' } : this.#lifecycle.vitals(performance.now())
   }
 
   get startCount(): number {
@@ -135,13 +136,22 @@ export class Supervisor {
     const program = this.#program
     await this.#until(() => !this.#lifecycle.isInReloadGracePeriod)
     if (program !== this.#program || this.#lifecycle.phase !== 'running') return false
-    program?.tree?.notify(signal)
+    program?.notify(signal)
     return true
   }
 
-  /** Forwards a signal immediately. */
-  forwardSignal(signal: NodeJS.Signals): void {
-    forwardSignal(this.#program?.tree, signal)
+  /** Forwards a signal immediately. @param needsHandler Drop it unless the program handles it. */
+  forwardSignal(signal: NodeJS.Signals, needsHandler = false): void {
+    try {
+      this.#program?.notify(signal, needsHandler)
+    } catch (error) {
+      report(messageOf(error))
+    }
+  }
+
+  /** Whether a signal that this process has just received went to the program too, from the terminal or from systemd. */
+  async alsoReceived(signal: NodeJS.Signals): Promise<boolean> {
+    return (await this.#program?.alsoReceived(signal)) === true
   }
 
   /**
@@ -175,9 +185,15 @@ export class Supervisor {
 
   /** Stops the program permanently. @returns `done`. */
   stop(request: StopRequest = {}): Promise<number> {
-    if (request.isAlreadySignalled === true) this.#program?.tree?.markStopping()
     this.#step({ kind: 'stop', ...request })
     return this.done
+  }
+
+  /** Stops the program, and kills it after `ms` whatever the settings are. */
+  stopWithin(ms: number): void {
+    if (this.#program !== undefined) this.#program.killTimeoutMs = ms
+    const timer = setTimeout(() => this.forceStop('SIGKILL'), ms)
+    void this.stop().then(() => clearTimeout(timer))
   }
 
   /** Forces the stop, when an operator requests it a second time. */
@@ -226,29 +242,27 @@ export class Supervisor {
   #launch(): void {
     const { program } = this.#options
     this.#startCount += 1
-    this.#program = program && new Program(program, this.env)
+    this.#isRecovering = false
+    this.#program = program && new Program(program, this.env, this.settings)
     void this.#program?.exited.then((status) => {
+      // An exit after Ctrl-C is no crash, and must not be followed by a restart.
+      if (this.#program?.wasInterrupted === true) void this.stop({ isAlreadySignalled: true })
       const hasFailed = status !== 0 && !this.#lifecycle.isStartPending && !this.#lifecycle.isEnding
-      this.#step({
-        kind: 'exited',
-        status,
-        mayRecover: (hasFailed && this.tryRecoverFromCrash(status)) || this.mayRecover(),
-      })
+      this.#isRecovering = hasFailed && this.tryRecoverFromCrash(status)
+      this.#step({ kind: 'exited', status, mayRecover: this.#isRecovering || this.mayRecover() })
     })
+    this.emit('start')
   }
 
   #signal(signal: NodeJS.Signals): LifecycleInput | undefined {
     if (this.#program === undefined) return { kind: 'exited', status: 0, mayRecover: false }
     try {
-      this.#program.tree?.terminate(signal)
+      this.#program.terminate(signal)
       return undefined
     } catch (error) {
-      const { message } = error as Error
       const seconds = this.settings.abandonTimeoutMs / 1000
-      const text =
-        this.#options.signalErrorMessage?.(error as Error) ??
-        `${message}: waiting until it ends, for ${seconds} s at most`
-      if (this.#lifecycle.isEnding) writeStderr(`muster: ${printable(text)}\n`)
+      const limit = seconds === NEVER ? '' : `, for ${seconds} s at most`
+      if (this.#lifecycle.isEnding) report(`${messageOf(error)}: waiting until it ends${limit}`)
       else this.#signalError = error as Error
       return { kind: 'signal refused' }
     }

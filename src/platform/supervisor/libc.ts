@@ -1,5 +1,5 @@
 /**
- * Loads the few C library functions that Node.js has no API for, through `node:ffi` (Node.js 26.1 and later).
+ * Loads the few C library functions that Node.js has no API for, through `node:ffi` (Node.js 26.9 and later).
  */
 import process from 'node:process'
 

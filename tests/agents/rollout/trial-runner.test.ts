@@ -1,9 +1,7 @@
 /** Tests how a rollout participant handles failures of its program. */
 import { expect, onTestFinished, test } from 'vitest'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
-import { GoodFiles } from '../../../src/agents/render/good-files.ts'
 import { TrialRunner } from '../../../src/agents/rollout/trial-runner.ts'
-import { NEVER_MS } from '../../support/eventually.ts'
 
 test('a participant stops refusing versions once the unconfirmed version it fell back to also fails', async () => {
   let check = 'passing'
@@ -65,18 +63,3 @@ test("an unhealthy participant whose trial is accepted stays busy until the tria
   restart.resolve()
   await expect.poll(() => trials.report).toMatchObject({ runs: 'two', trying: undefined })
 })
-
-test.each([
-  [{ uptimeMs: NEVER_MS, check: 'passing' }, 'on trial'],
-  [{ uptimeMs: NEVER_MS, check: 'failing' }, undefined],
-  [{ uptimeMs: 1, check: 'passing' }, undefined],
-])(
-  'when a participant that started on a trial version restarts in state %j, its fallback is: %s',
-  async (vitals, good) => {
-    const files = new GoodFiles({ vitals, async start() {} }, NEVER_MS, async () => {})
-    files.setTrusted(false)
-    await files.trackPlacement(new Map([['app.conf', 'on trial']]), () => files.start())
-    await files.trackPlacement(new Map([['app.conf', 'typo']]), () => files.restart())
-    expect(files.lastGoodTexts.get('app.conf')).toBe(good)
-  },
-)

@@ -2,9 +2,9 @@
  * Tests the two connections of `muster run`: one stream shared by many subscribers, and requests that must not get stuck on a hung member.
  */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { createAgent } from '../../../bin/muster/services/agent-run.ts'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { resolveService } from '../../../src/agents/register/service.ts'
-import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
 import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
@@ -62,17 +62,17 @@ test('a request times out while it is queued behind a hung request', async () =>
 test('a deregistration request to one member gets only a quarter of the shutdown timeout', async () => {
   const { client } = await startRenderRig()
   const service = resolveService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
-  const parts = {
+  const flags = { shutdownTimeout: 16_000 }
+  const { agent } = createAgent({
     client,
-    streams: new SharedStream(client),
-    service,
+    streams: client,
+    flags,
     settings: resolveRegistrationOptions({}),
     log: SILENT_LOG,
-  }
-  using instance = new OwnInstance({ ...parts, shutdownMs: 16_000 })
-  instance.registerUnlisted()
-  await instance.agent.untilStored()
+  })
+  agent.add(service)
+  await agent.untilStored()
   const removals = vi.spyOn(client, 'cad')
-  await instance.agent.close(true)
+  await agent.close(true)
   expect(removals).toHaveBeenCalledWith(expect.any(String), expect.objectContaining({ timeoutMs: 4_000 }))
 })

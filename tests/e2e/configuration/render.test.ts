@@ -356,7 +356,7 @@ describe('muster env', () => {
     await client.set(`${prefix}/n`, '1')
     const missing = muster(['env', '--onetime', prefix, '--', '/no/such/program'])
     expect((await missing.exited).code).toBe(127)
-    expect(missing.stderr).toContain('cannot run /no/such/program')
+    expect(missing.stderr).toContain('cannot run "/no/such/program"')
     const dead = muster(['--endpoint', `http://127.0.0.1:${await freePort()}`, 'env', '--onetime', '/', '--', 'true'])
     expect((await dead.exited).code).toBe(1)
     expect(dead.stderr).toMatch(/^.*muster: .*MUSTER_CLIENT_UNREACHABLE/s)

@@ -125,9 +125,9 @@ test.skipIf(!hasNamespaces)(
     const child = startChild('unshare', [...AS_FIRST, ...words], { group: true })
     await child.untilOutput(/^begun$/m)
     const first = firstOf(child) ?? Number.NaN
-    await eventually('nothing but the command to be left', () => {
+    await eventually('nothing but the command and its guard to be left', () => {
       const children = childrenOf(first)
-      return children.length === 1 && children[0]?.state !== 'Z'
+      return children.length === 2 && children.every(({ state }) => state !== 'Z')
     })
     process.kill(first, 'SIGTERM')
     await child.exited

@@ -1,5 +1,3 @@
-/** Tests `muster run` with templates, start scripts, drains, other supervisors and an unavailable store. */
-import { writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { clusterOfFile, startCluster } from '../../support/cluster.ts'
 import { confd } from '../../support/confdir.ts'
@@ -38,19 +36,6 @@ test.each(['outside', 'inside'])(
     await rig.saw(copy, `${restarted}, INT unlisted`)
   },
 )
-
-test.each([
-  ['plain', 'SERVER; true'],
-  ['forwarding', "trap 'kill $!; wait' TERM; SERVER & wait"],
-  ['careless', 'trap exit TERM; SERVER & wait'],
-])('a server behind a %s start script receives exactly one stop signal', async (name, script) => {
-  const rig = await startRunRig(cluster(), name)
-  writeFileSync(`${rig.folder}/start`, script.replace('SERVER', WITNESS))
-  const copy = await rig.copy('', 'sh start')
-  await rig.passing(1)
-  await stop(copy)
-  await rig.saw(copy, 'start one unlisted, TERM unlisted')
-})
 
 test('no server process is left running when its start script crashes or muster is killed', async () => {
   const rig = await startRunRig(cluster(), 'orphans')

@@ -27,6 +27,12 @@ function ProcessTree(program) {
   return program
 }
 
+function Orphans() {
+  return { report: nothing }
+}
+
+const readFile = (path): string => current().files.get(path) ?? ''
+
 function withLog(_flags, run) {
   const own = current()
   const say = (_fields, message): void => own.say(`${message}\n`)
@@ -37,9 +43,13 @@ function withLog(_flags, run) {
 const STAND_INS = {
   'undici-transport.ts': { UndiciTransport: SimWire },
   'node-http-transport.ts': { NodeHttpTransport: SimWire },
-  'platform/process-tree.ts': { ProcessTree, needsOwnGroup: () => true },
-  'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
-  'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },
+  'platform/process-tree.ts': { ProcessTree },
+  'platform/process-table.ts': { listProcesses: () => [] },
+  'platform/process-guard.ts': { guardProcess: () => ({ alsoReceived: async () => false, stop: nothing }) },
+  'platform/terminal.ts': { IS_ON_TERMINAL: false },
+  'platform/text-file.ts': { readTextFile: readFile, readBytes: readFile },
+  'supervisor/orphans.ts': { Orphans, isInUse: nothing },
+  'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false },
   'checks/tcp-check.ts': {
     checkTcp: async () => ({
       status: current().isHealthy() ? 'passing' : 'critical',
@@ -61,7 +71,6 @@ export function takeOverMachine(): void {
     owner[name] = (...args) => (current() === undefined ? real.apply(owner, args) : standIn(...args))
   }
   simulated(childProcess, 'spawn', (_command, _args, { env }) => current().spawn(env))
-  simulated(childProcess, 'spawnSync', () => ({ status: 1 }))
   simulated(fs, 'readdirSync', () => ['app.toml'])
   simulated(fs, 'statSync', () => ({ isDirectory: () => false }))
   simulated(os, 'networkInterfaces', () => ({}))

@@ -17,6 +17,7 @@ export const isSame = (a: readonly string[], b: readonly string[]): boolean =>
 /** It stands for both the child process and its process tree. */
 export class SimProgram extends EventEmitter {
   readonly pid = this
+  readonly pids = []
   readonly startedMs = now()
   readonly values: readonly string[]
   isRunning = true
@@ -59,7 +60,9 @@ export class SimProgram extends EventEmitter {
     this.#after(500 * Math.random(), () => this.#exit(0))
   }
 
-  async gone(): Promise<void> {}
+  async stopLeftovers(): Promise<void> {}
+
+  forgetDaemons(): void {}
 
   unref(): void {}
 
