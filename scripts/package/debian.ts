@@ -34,7 +34,8 @@ export function makeDebianPackage({ folder, arch, version, file, root }: DebianP
   writeFileSync(tool, readFileSync(tool, 'utf8').replace('#!/bin/sh', '#!/bin/bash -p'))
   put(join(folder, 'doc'), 'usr/share/doc/musterd')
   put(join(folder, 'doc', 'LICENSE'), 'usr/share/doc/musterd/copyright')
-  for (const name of ['musterd.service', 'muster-run@.service']) put(join(UNIT, name), `usr/lib/systemd/system/${name}`)
+  for (const name of readdirSync(UNIT).filter((one) => /\.(service|target|timer)$/.test(one)))
+    put(join(UNIT, name), `usr/lib/systemd/system/${name}`)
   put(join(UNIT, 'musterd.env'), 'etc/default/musterd')
   mkdirSync(join(root, 'usr/bin'))
   // Not under etcd's names: they belong to Debian's own packages, which may be installed beside this one.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2016
-# A step of story.sh: a service under the package's template unit, behind Traefik and nginx, which retry nothing.
+# Steps of story.sh: a service under the package's template unit, behind Traefik and nginx, which retry nothing; and the other units.
 helpers=()
 proxies=(http://127.0.0.1:8000 http://127.0.0.1:8001)
 
@@ -29,13 +29,15 @@ start_proxies() {
     --providers.consulCatalog.watch --providers.consulCatalog.defaultRule='PathPrefix(`/`)'
 }
 
-# With the settings and the commands of docs/run.md.
+# block START: the text of the code block in docs/systemd.md that begins so.
+block() { awk -v RS='\n```' -v start="$1" 'index($0, start) == 1 { sub(/^[^\n]*\n/, ""); print }' "$tests/../../docs/systemd.md"; }
+
 install_shop() {
-  local root=$work/$1 blocks='index($0, start) == 1 { sub(/^[^\n]*\n/, ""); print }' run_page=$tests/../../docs/run.md
+  local root=$work/$1
   mkdir -p "$root/opt/shop" && cp "$tests/../../examples/rollout/app.mjs" "$root/opt/shop/" && cp muster-cluster/admin/shop.json "$root/root/"
   printf '#!/bin/sh\nPOOL=1 DATABASE=db1 exec /usr/lib/musterd/lib/node /opt/shop/app.mjs\n' >"$root/opt/shop/shop" && chmod +x "$root/opt/shop/shop"
-  awk -v RS='\n```' -v start='ini shop.env' "$blocks" "$run_page" >"$root/root/shop.env"
-  on "$1" "set -e; cd; $(awk -v RS='\n```' -v start='text\nuseradd' "$blocks" "$run_page")"
+  block 'ini shop.env' >"$root/root/shop.env"
+  on "$1" "set -e; cd; $(block 'text\nuseradd')"
 }
 
 step_service() {
@@ -67,5 +69,53 @@ step_service() {
   eventually test -s begun
   on a systemctl stop muster-run@shop
   wait $!
+}
+
+# property NAME UNIT PROPERTY
+property() { on "$1" systemctl show --value --property "$3" "$2"; }
+
+# drop_in NAME UNIT LINE…
+drop_in() {
+  mkdir -p "$work/$1/etc/systemd/system/$2.service.d"
+  printf '%s\n' '[Service]' "${@:3}" >"$work/$1/etc/systemd/system/$2.service.d/story.conf"
+  on "$1" systemctl daemon-reload
+}
+
+has_waited() { [ $(($(cut -d . -f 1 /proc/uptime) - $1)) -gt "$2" ]; }
+
+# It follows step_service. systemd's timeouts are shortened, so that each of these would exceed them.
+step_units() {
+  local began name
+  muster token add discovery --role muster:discovery --out "$work/b/root/discovery.json"
+  muster token add backup --role muster:backup --out "$work/b/root/backup.json"
+  on b "set -e; cd; $(block 'text\ninstall -D --mode=0600 --owner=muster-agent'); $(block 'text\ninstall -D --mode=0600 backup.json')"
+  eventually ip netns exec b curl --silent --noproxy '*' --fail http://127.0.0.1:9000/
+  eventually ip netns exec b sh -c 'dig +short @127.0.0.1 shop.service.muster | grep 10.0.0.3'
+  eventually ip netns exec b sh -c "curl --silent --noproxy '*' http://127.0.0.1:8500/v1/health/service/shop | grep 10.0.0.3"
+  on b 'muster snapshot status /var/lib/muster-backup/*.snap && systemctl list-timers | grep muster-backup.service'
+
+  on c systemctl stop muster-run@shop
+  drop_in c muster-run@shop TimeoutStartSec=5 TimeoutStopSec=1
+  printf '#!/bin/sh\nsleep 6\ntrap "sleep 2; kill \\$!; wait; touch /tmp/finished" TERM\n/opt/shop/shop &\nwait\n' >"$work/c/opt/shop/slow"
+  on c 'chmod +x /opt/shop/slow && sed -i "s|/opt/shop/shop|/opt/shop/slow|; s/--port/--linger 0s --port/" /etc/muster/shop.env'
+  on c 'systemctl start muster-run@shop && systemctl stop muster-run@shop && test -e /tmp/finished'
+  expect 'the result of a slow start and stop' "$(property c muster-run@shop Result)" success
+
+  # As at a shutdown, and then a boot without the other machines.
+  on b systemctl stop muster-run@shop musterd-ready.target musterd
+  [ "$(property b muster-run@shop InactiveEnterTimestampMonotonic)" -le "$(property b musterd ActiveExitTimestampMonotonic)" ]
+  for name in a c; do on $name systemctl stop musterd; done
+  drop_in b musterd TimeoutStartSec=10
+  began=$(cut -d . -f 1 /proc/uptime)
+  on b systemctl start --no-block musterd muster-run@shop
+  eventually visit "http://${addresses[b]}:8080/" --fail
+  eventually has_waited "$began" 13
+  expect 'a member without a majority' "$(property b musterd SubState) $(property b musterd NRestarts)" 'start 0'
+  on b rm -r /etc/systemd/system/musterd.service.d
+  on b systemctl daemon-reload
+  for name in a c; do on $name systemctl start musterd; done
+  eventually on b systemctl is-active musterd-ready.target
+
+  on b systemctl disable --now muster-ambassador muster-dns muster-proxy muster-backup.timer
   for name in a b c; do on $name systemctl disable --now --no-block muster-run@shop; done
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # story.sh PACKAGE [PACKAGE_OF_LAST_RELEASE]: three machines with a real systemd live through the commands of docs/init.md.
 #
-# The gate plays the first day, a service and a restore. With TEST_SIZE=full all steps follow, twice, in an order that TEST_SEED decides.
+# The gate plays the first day, a service, the other units and a restore. With TEST_SIZE=full all steps follow, twice, in an order that TEST_SEED decides.
 # Needs root, debootstrap, systemd-nspawn, nginx and Traefik. Leaves nothing behind.
 set -uo pipefail
 tests=$(dirname "$(readlink -f "$0")")
@@ -25,7 +25,7 @@ work=$STORY_FOLDER page=$tests/../../docs/init.md
 finish() {
   local status=$? name
   set +e
-  [ $status = 0 ] || for name in "${!inits[@]}"; do on "$name" journalctl --unit musterd --unit muster-run@shop --lines 12 --output cat | sed "s/^/$name: /"; done
+  [ $status = 0 ] || for name in "${!inits[@]}"; do on "$name" journalctl --unit 'muster*' --lines 24 --output cat | sed "s/^/$name: /"; done
   rm -f "$work/loading"
   end_helpers
   end_machines
@@ -177,6 +177,7 @@ boot c 10.0.0.3
 
 play first_day
 play service
+play units
 steps=(restore)
 [ "${TEST_SIZE:-}" != full ] || steps=({restore,rotate,shrink_and_grow,move,replace_cas,lose_disk,upgrade}{,})
 while [ ${#steps[@]} -gt 0 ]; do

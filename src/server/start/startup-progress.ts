@@ -70,7 +70,7 @@ export class StartupProgress {
     const { slowStartMs = SLOW_START_MS } = this.#options
     if (this.#earlyServerOpening !== undefined || performance.now() - this.#beganMs < slowStartMs) return
     this.#openOnce()
-    this.#reportTimer = setInterval(() => this.#report(), REPORT_INTERVAL_MS).unref()
+    this.#keepReporting()
     this.#report()
   }
 
@@ -90,7 +90,7 @@ export class StartupProgress {
     this.#waitReason = () => majorityWaitReason([])
     this.#fraction = 1
     clearTimeout(this.#admissionTimer)
-    if (this.#reportTimer === undefined) return
+    if (this.#reportCount === 0) return
     const { log, onProgress } = this.#options
     log.info({ rows: this.#rows }, 'the data are read: catching up with the other members')
     onProgress?.(this.#statusMessage())
@@ -113,6 +113,7 @@ export class StartupProgress {
       alarms: member.alarms(),
     })
     this.#noQuorumHandlers = { status, handleRequest: http.handleRequest }
+    this.#keepReporting()
     this.#openOnce()
   }
 
@@ -176,6 +177,10 @@ export class StartupProgress {
       throw error
     }
     return earlyServer
+  }
+
+  #keepReporting(): void {
+    if (!this.#isFinished) this.#reportTimer ??= setInterval(() => this.#report(), REPORT_INTERVAL_MS).unref()
   }
 
   #report(): void {
