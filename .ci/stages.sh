@@ -102,6 +102,7 @@ stage_processes() {
   local -x CLIENT_RESULTS=$reports/clients PATH=$reports/forge/bin:$PATH
   mkdir -p "$CLIENT_RESULTS"
   vitest --project gate $(find tests -name '*.test.ts' ! -path 'tests/tidy/*' ! -path "${SWEEPS:-}/*")
+  step 'the main uses work without /proc' unshare --mount sh -c 'mount -t tmpfs none /proc && exec npx --no -- vitest run --project quick tests/e2e/main-uses'
   step 'the matrix of clients in COMPATIBILITY.md is what ran' node_modules/.bin/node scripts/clients-matrix.ts check "$CLIENT_RESULTS"
 }
 

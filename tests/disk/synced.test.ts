@@ -1,5 +1,5 @@
 /** Tests the sync calls and open flags that make writes to a real disk survive a power cut. */
-import { constants, fstatSync, statSync } from 'node:fs'
+import { constants, existsSync, fstatSync, statSync } from 'node:fs'
 import { type FileHandle, open, readdir, readFile, readlink, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -36,7 +36,7 @@ async function start(directory: string): Promise<DiskRig> {
   return DiskRig.on(disk)
 }
 
-test.runIf(process.platform === 'linux')('opens the log and history files with O_DSYNC', async () => {
+test.runIf(existsSync('/proc/self/fd'))('opens the log and history files with O_DSYNC', async () => {
   const directory = await realpath(await scratchDir())
   const rig = await start(directory)
   await rig.do(command.set('/a', '1'))

@@ -1,7 +1,7 @@
 /** Measures the cost of a test file: its CPU time, the CPU time of its child processes, and the number of child processes. */
 import childProcess from 'node:child_process'
 import { subscribe } from 'node:diagnostics_channel'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 
 export interface Cost {
@@ -42,7 +42,7 @@ export function takeCost(): Cost {
 }
 
 function childSeconds(): number {
-  if (process.platform !== 'linux') return 0
+  if (!existsSync('/proc/self/stat')) return 0
   const stat = readFileSync('/proc/self/stat', 'utf8')
   // cutime and cstime in proc(5). The name before them may contain spaces.
   const [user, system] = stat.slice(stat.lastIndexOf(')')).split(' ').slice(14)

@@ -4,8 +4,10 @@
  * Values that only a Go program has are omitted.
  */
 
-import { readFileSync } from 'node:fs'
+import { getHeapStatistics } from 'node:v8'
 import type { FastifyInstance } from 'fastify'
+import { residentBytes } from '../../platform/supervisor/memory-limit.ts'
+import { openFilesMax } from '../../platform/supervisor/open-files-limit.ts'
 import { jsonString } from '../keys/json.ts'
 import type { MemberPort, RaftView } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -20,12 +22,12 @@ const PROGRESS_STATES = {
 const NO_MEMBER_ID = '0'
 
 export async function debugRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
-  const limit = fileDescriptorLimit()
+  const limit = openFilesMax()
   // The command line may hold a cluster token or a discovery URL.
   app.get('/debug/vars', { config: { access: 'monitor', bodyBytesMax: 0 } }, (_, reply) => {
     const fields = [
       `"cmdline": [${process.argv.map(jsonString).join(',')}]`,
-      ...(limit === undefined ? [] : [`"file_descriptor_limit": ${limit}`]),
+      ...(Number.isFinite(limit) ? [`"file_descriptor_limit": ${limit}`] : []),
       `"memstats": ${JSON.stringify(memoryStats())}`,
       `"raft.status": ${JSON.stringify(raftStatus(member))}`,
     ]
@@ -33,23 +35,12 @@ export async function debugRoutes(app: FastifyInstance, { member }: RouteContext
   })
 }
 
-/** Returns the process's limit of open files, or undefined if it is unknown or unlimited. */
-function fileDescriptorLimit(): number | undefined {
-  try {
-    const [, soft] = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
-    return soft === undefined ? undefined : Number(soft)
-  } catch {
-    // Only Linux has that file.
-    return undefined
-  }
-}
-
 /** Returns the fields of Go's `runtime.MemStats` that have an equivalent in Node.js, in bytes. */
 function memoryStats(): object {
-  const { rss, heapTotal, heapUsed, external } = process.memoryUsage()
+  const { total_heap_size: heapTotal, used_heap_size: heapUsed, external_memory: external } = getHeapStatistics()
   return {
     Alloc: heapUsed + external,
-    Sys: rss,
+    Sys: residentBytes(),
     HeapAlloc: heapUsed,
     HeapSys: heapTotal,
     HeapIdle: heapTotal - heapUsed,

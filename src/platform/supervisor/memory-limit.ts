@@ -17,6 +17,15 @@ export function memoryLimitBytes(configuredBytes = 0): number {
   return Math.min(configuredBytes || cgroupLimitBytes(), totalmem())
 }
 
+/** The memory that this process occupies. On Linux that needs /proc, and without it the peak so far has to do. */
+export function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss()
+  } catch {
+    return process.resourceUsage().maxRSS * 1024
+  }
+}
+
 /** The options that Node.js was started with. The last occurrence of an option wins, and V8 treats `_` as `-`. */
 export function nodeOptions(args: readonly string[] = process.execArgv): string {
   return [process.env['NODE_OPTIONS'] ?? '', ...args].join(' ').replaceAll('_', '-')

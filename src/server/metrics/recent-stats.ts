@@ -2,9 +2,10 @@
  * Keeps the last hour of this member's metrics in a ring buffer, so that the console's charts have a history without an external collector.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-import { cpuUsage, memoryUsage } from 'node:process'
+import { cpuUsage } from 'node:process'
 import { METRIC_NAMES, mapMetrics, type ReportMetricName, type ReportMetricSeries } from '../../peer/report.ts'
 import type { RequestCounts } from '../../platform/metrics.ts'
+import { residentBytes } from '../../platform/supervisor/memory-limit.ts'
 
 /** Samples are taken at whole multiples of this interval in wall time, so the samples of all members line up. */
 const SAMPLE_INTERVAL_MS = 5_000
@@ -112,7 +113,7 @@ export class RecentStats {
       requestMs: (requests.totalLatencyMs - before.totalLatencyMs) / (requests.successes - before.successes),
       loopMs: Math.max(0, this.#eventLoopDelay.max / 1e6 - LOOP_RESOLUTION_MS),
       processor: (cpu.user + cpu.system) / 1e6 / seconds,
-      memoryBytes: memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       dataBytes: this.#dataBytes,
       connections: this.#sources.connections(),
       watchers: this.#sources.watchers(),

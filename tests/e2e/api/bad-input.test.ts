@@ -8,7 +8,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { createConnection, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { openFilesMax } from '../../../src/server/start/open-files.ts'
+import { openFilesMax } from '../../../src/platform/supervisor/open-files-limit.ts'
 import { allRoutes } from '../../support/all-routes.ts'
 import { type Cluster, clusterOfFile, startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { dnsFilesMax } from '../../../src/agents/dns/server.ts'
 import { resolveDnsSettings } from '../../../src/agents/dns/settings.ts'
+import { openFilesMax } from '../../../src/platform/supervisor/open-files-limit.ts'
 import {
   allocateOpenFiles,
   type FileDemand,
-  openFilesMax,
   RESERVED_FILES,
   warnIfFewConnections,
 } from '../../../src/server/start/open-files.ts'
