@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import process from 'node:process'
-import { guardProcess } from '../../src/platform/process-guard.ts'
+import { startGuard } from '../../src/platform/process-guard.ts'
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const
 
@@ -19,15 +19,17 @@ export function runAsChild(program: string, args: readonly string[]): Promise<ne
   for (const signal of FORWARDED) {
     process.on(signal, async () => {
       // Do not deliver a signal twice, because commands treat a second signal as "exit at once".
-      if (!(await guard?.alsoReceived(signal))) child.kill(signal)
+      if (!(await guard.alsoReceived(signal))) child.kill(signal)
     })
   }
+  const guard = startGuard(false)
   const child = spawn(program, args, { env, stdio: 'inherit' })
-  const guard = child.pid === undefined ? undefined : guardProcess(child.pid, false)
+  if (child.pid === undefined) guard.stop()
+  else guard.watch(child.pid)
   return new Promise((_never, reject) => {
     child.on('error', reject)
     child.on('exit', (code, signal) => {
-      guard?.stop()
+      guard.stop()
       if (signal === null) process.exit(code)
       process.removeAllListeners(signal)
       process.kill(process.pid, signal)

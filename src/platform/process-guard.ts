@@ -14,27 +14,30 @@ const DELIVERY_DELAY_MS = 100
 /** Equal signals within this time count as one. Under npm, Ctrl-C arrives from the terminal and again from npm. */
 const SAME_SIGNAL_MS = 1_000
 
-// For each line of input the shell prints an empty line, after the names of all signals so far. `read` also fails on a signal, not only at
-// the end of the pipe. Then it kills the child's process group, if there is one, and its descendants.
+// The first line of input is the child's pid. For each further line the shell prints an empty one, after the names of all signals so far.
+// `read` also fails on a signal, not only at the end of the pipe. Then the shell kills the child's process group, if any, and its descendants.
 const SCRIPT = `
+read -r pid || exit
 for name in HUP INT QUIT TERM USR1 USR2 WINCH; do trap "caught=1; echo SIG$name" $name; done
 trap '' PIPE
 while caught=; { read -r line && echo; } || [ "$caught" ]; do :; done
 family() { echo $1; for child in $(cat /proc/$1/task/*/children || pgrep -P $1); do family $child; done; }
-kill -KILL -$0 $(family $0)`
+kill -KILL -$pid $(family $pid)`
 
 export interface ProcessGuard {
+  /** Call this right after the child's start. The guard starts first, so that the child is hardly ever without one. */
+  watch(pid: number): void
   /** Whether a signal that this process has just received went to the child too. False if there is no shell. */
   alsoReceived(signal: NodeJS.Signals): Promise<boolean>
   stop(): void
 }
 
-/** @param isDetached Whether the child has left our process group. The shell then does too, so that it gets the same signals. */
-export function guardProcess(pid: number, isDetached: boolean): ProcessGuard {
+/** @param isDetached Whether the child will leave our process group. The shell then does too, so that it gets the same signals. */
+export function startGuard(isDetached: boolean): ProcessGuard {
   const options = { env: { PATH: process.env['PATH'] }, cwd: '/', detached: isDetached }
-  const shell = spawn('/bin/sh', ['-c', SCRIPT, String(pid)], { ...options, stdio: ['pipe', 'pipe', 'ignore'] })
+  const shell = spawn('/bin/sh', ['-c', SCRIPT], { ...options, stdio: ['pipe', 'pipe', 'ignore'] })
   const shellClosed = new Promise((done) => shell.on('error', done).on('close', done))
-  if (shell.pid === undefined) return { alsoReceived: async () => false, stop() {} }
+  if (shell.pid === undefined) return { watch() {}, alsoReceived: async () => false, stop() {} }
   shell.stdin.on('error', () => {})
   const seenAtMs = new Map<string, number>()
   const pendingPings: (() => void)[] = []
@@ -43,6 +46,7 @@ export function guardProcess(pid: number, isDetached: boolean): ProcessGuard {
     else seenAtMs.set(name, performance.now())
   })
   return {
+    watch: (pid) => void shell.stdin.write(`${pid}\n`),
     async alsoReceived(signal) {
       const sinceMs = performance.now() - SAME_SIGNAL_MS
       await wait(DELIVERY_DELAY_MS)

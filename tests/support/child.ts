@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
+import { ProcessTree } from '../../src/platform/process-tree.ts'
 
 /** The repository's root, where processes run unless told otherwise. */
 export const ROOT = join(import.meta.dirname, '..', '..')
@@ -41,6 +42,14 @@ export interface ChildOptions {
   readonly group?: boolean
   /** Its standard input is a pipe that the test writes to. */
   readonly input?: boolean
+}
+
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL')
+  } catch {
+    // It has exited meanwhile.
+  }
 }
 
 const alive = new Set<Child>()
@@ -182,9 +191,13 @@ export class Child {
     }
   }
 
-  /** Kills it when it still runs; resolves when it is gone. */
+  /** Kills it and its descendants when it still runs; resolves when it is gone. A program that has only just started has no guard yet. */
   end(): Promise<Exit> {
+    const { pid, exitCode, signalCode } = this.#process
+    const isAlive = pid !== undefined && (exitCode ?? signalCode) === null
+    const family = isAlive ? new ProcessTree(pid, false).pids : []
     this.kill('SIGKILL')
+    for (const one of family) killIfRunning(one)
     return this.#exited
   }
 

@@ -5,7 +5,7 @@ import { constants } from 'node:os'
 import process from 'node:process'
 import type { LifecycleSettings } from '../../lifecycle/types.ts'
 import { printable } from '../../platform/printable.ts'
-import { guardProcess, type ProcessGuard } from '../../platform/process-guard.ts'
+import { type ProcessGuard, startGuard } from '../../platform/process-guard.ts'
 import { ProcessTree, type SignalScope } from '../../platform/process-tree.ts'
 import { writeStderr } from '../../platform/standard-error.ts'
 import { planLaunch } from './launch.ts'
@@ -101,9 +101,11 @@ export class Program {
 
   async #run({ argv, signalScope = 'auto', isJob, onPid }: ProgramOptions, env: NodeJS.ProcessEnv): Promise<number> {
     const { options, notifyScope, ...launch } = planLaunch(argv, env, signalScope)
+    const guard = startGuard(options.detached)
+    using _stopGuard = { [Symbol.dispose]: guard.stop }
     const child = spawn(launch.argv[0] ?? '', launch.argv.slice(1), options)
     if (child.pid === undefined) throw (await once(child, 'error'))[0]
-    const guard = guardProcess(child.pid, options.detached)
+    guard.watch(child.pid)
     const tree = new ProcessTree(child.pid, options.detached, signalScope)
     this.#running = { child, tree, guard, notifyScope }
     onPid?.(child.pid)
@@ -117,7 +119,6 @@ export class Program {
       await tree.stopLeftovers(this.#stopSignal, this.#isStopping ? stoppedMs : LEFTOVER_MS.exited)
     const { pids } = tree
     if (pids.length > 0) report(`the command has exited, and left these processes running: ${pids.join(', ')}`)
-    guard.stop()
     onPid?.(undefined)
     this.#running = undefined
     return code ?? EXIT_STATUS.bySignal + constants.signals[signal]

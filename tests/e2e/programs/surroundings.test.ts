@@ -54,6 +54,7 @@ test.for([
     await first.run(cure)
     await second.untilOutput(/^serving/)
     await eventually('the new address', () => isListed(first.name))
+    expect(second.stderr).not.toMatch(/already listens|EADDRINUSE/)
   },
 )
 
@@ -125,7 +126,8 @@ test('the page on local development works: a change restarts the program, and th
   await first.untilOutput(/^hello postgres:\/\/db\./m)
   await run(blocks[2])
   await first.untilOutput(/^hi postgres:\/\/db\./m)
-  await first.end()
+  first.kill('SIGINT')
+  await first.exited
   const second = start(blocks[3])
   await second.untilOutput(/^hi postgres:\/\/localhost/m)
   expect(second.stderr).toMatch(/override these keys.*DB_URL/)

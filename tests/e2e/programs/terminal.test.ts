@@ -14,8 +14,8 @@ const cluster = clusterOfFile({ members: 1 })
 const stateOf = (pid: number) => listProcesses().find((one) => one.pid === pid)?.state ?? 'Z'
 
 /** An interactive shell with job control, in the folder of the wrapper. */
-async function openTerminal(command: string, wrapper) {
-  const rig = await prepareWrapped(cluster().urls[0], command, wrapper)
+async function openTerminal(command: string, wrapper, flags = '') {
+  const rig = await prepareWrapped(cluster().urls[0], command, wrapper, { flags })
   const variables = await rig.run('env -0')
   const env = Object.fromEntries(variables.split('\0').map((one) => one.split(/=(.*)/s, 2)))
   const terminal = new Terminal(`cd ${quoted(rig.folder)} && exec bash --norc -i`, {
@@ -43,7 +43,8 @@ test.for(COMMANDS)(
 )
 
 test.for(COMMANDS)('under %s, Ctrl-C cancels a statement of a Python console, and does not end it', async (command) => {
-  const { terminal, line } = await openTerminal(command, { command: 'python3 -q' })
+  const flags = ['register', 'lock'].includes(command) ? '' : '--kill-timeout 100ms'
+  const { terminal, line } = await openTerminal(command, { command: 'python3 -q' }, flags)
   terminal.type(`${line}; echo status $?\n`)
   await terminal.untilShown(/>>> /)
   terminal.type('import time; print("wait" + "ing", flush=True); [time.sleep(0.05) for _ in range(9999)]\n')

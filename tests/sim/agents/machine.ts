@@ -45,7 +45,9 @@ const STAND_INS = {
   'node-http-transport.ts': { NodeHttpTransport: SimWire },
   'platform/process-tree.ts': { ProcessTree },
   'platform/process-table.ts': { listProcesses: () => [] },
-  'platform/process-guard.ts': { guardProcess: () => ({ alsoReceived: async () => false, stop: nothing }) },
+  'platform/process-guard.ts': {
+    startGuard: () => ({ watch: nothing, alsoReceived: async () => false, stop: nothing }),
+  },
   'platform/terminal.ts': { IS_ON_TERMINAL: false },
   'platform/text-file.ts': { readTextFile: readFile, readBytes: readFile },
   'supervisor/orphans.ts': { Orphans, isInUse: nothing },
