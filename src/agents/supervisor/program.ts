@@ -112,6 +112,8 @@ export class Program {
     if (!options.detached) this.#keepScanning(tree, SCAN_INTERVAL_MS.first)
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
     clearTimeout(this.#scanTimer)
+    // After Ctrl-C, the exit may be reported to us before our own signal is.
+    if (!this.#isStopping && (code !== 0 || tree.pids.length > 0)) await this.alsoReceived('SIGINT')
     await this.#inquiry
     const stoppedMs = Number.isFinite(this.killTimeoutMs) ? this.killTimeoutMs : LEFTOVER_MS.stopped
     if (!this.#isStopping) tree.forgetDaemons()

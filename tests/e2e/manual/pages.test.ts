@@ -51,6 +51,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'connect.md': 'tests/e2e/manual/connect-page.test.ts',
   'console.md': 'tests/e2e/manual/render-pages.test.ts',
   'consul.md': 'tests/e2e/configuration/consul-kv.test.ts',
+  'development.md': 'tests/e2e/programs/surroundings.test.ts',
   'dns.md': 'tests/e2e/services/dns.test.ts',
   'env.md': 'tests/e2e/manual/render-pages.test.ts',
   'find-services.md': 'tests/e2e/manual/service-pages.test.ts',

@@ -158,7 +158,7 @@ test.runIf(isRoot)('agents exit even when they lack permission to signal their c
   }
   for (const each of [render, checker]) await each.untilOutput(/cannot be killed/)
   for (const each of [render, ...parents]) expect((await each.exited).code).toBe(1)
-  expect(parents[0].stderr).toContain('muster: the command cannot be signalled, and runs on: kill EPERM\n')
+  expect(parents[0].stderr).toMatch(/^muster: cannot signal process \d+: kill EPERM: waiting until it ends/m)
   expect(parents[1].stderr).toContain('waiting until it ends, for 1 s at most\n')
 })
 
