@@ -23,15 +23,18 @@ export async function notifySystemd(
   const manager = await findServiceManager(readyAgent === undefined ? { NOTIFY_SOCKET } : process.env)
   if (manager === undefined) return
   const { settings, shutdownSignal } = supervisor
-  const extend = (ms: number, state: string): void => {
-    if (Number.isFinite(ms)) manager.notify(`${state}\nEXTEND_TIMEOUT_USEC=${Math.ceil(ms + MARGIN_MS) * 1000}`)
+  // Where a command has no timeout of its own, the unit's still counts. An extension never shortens it.
+  const extend = (state: string, ...timeoutsMs: readonly number[]): void => {
+    const ms = timeoutsMs.filter(Number.isFinite).reduce((sum, one) => sum + one, MARGIN_MS)
+    manager.notify(`${state}\nEXTEND_TIMEOUT_USEC=${Math.ceil(ms) * 1000}`)
   }
-  const stopMs = settings.unlistTimeoutMs + settings.lingerMs + settings.killTimeoutMs
-  shutdownSignal.addEventListener('abort', () => extend(stopMs, 'STATUS=stopping the program'))
+  shutdownSignal.addEventListener('abort', () =>
+    extend('STATUS=stopping the program', settings.unlistTimeoutMs, settings.lingerMs, settings.killTimeoutMs),
+  )
   if (readyAgent === undefined) return
   let lateTimer: NodeJS.Timeout | undefined
   const onStart = (): void => {
-    extend(settings.startTimeoutMs + settings.unlistTimeoutMs, 'STATUS=waiting for the check to pass')
+    extend('STATUS=waiting for the check to pass', settings.startTimeoutMs, settings.unlistTimeoutMs)
     clearTimeout(lateTimer)
     lateTimer = setTimeout(() => {
       log.warn(

@@ -67,6 +67,7 @@ function restartBelowShell(): void {
   // Unlike `process.argv`, this is the command line as it was given.
   const { header } = process.report.getReport() as { header: { commandLine: string[] } }
   const words = [process.execPath, ...header.commandLine.slice(1)]
+  // `commandLine` is for terminals: it writes control characters in a syntax that sh lacks.
   const command = words.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ')
   if (existsSync(shell)) process.execve?.(shell, [shell, ...args], { ...process.env, MUSTER_INIT_COMMAND: command })
   writeStderr(

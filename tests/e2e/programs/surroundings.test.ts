@@ -118,6 +118,23 @@ test("run extends systemd's timeouts for a start and a stop to its own", async (
   await expect.poll(heard).toMatch(/READY=1.*EXTEND_TIMEOUT_USEC=3620000000$/s)
 })
 
+test.for([
+  ['env', '--kill-timeout 1h', 3_615_000_000],
+  ['render', '--kill-timeout 1h', 3_615_000_000],
+  ['register', '--shutdown-timeout 10m', 615_000_000],
+])(
+  "%s %s extends systemd's timeout for a stop, and leaves readiness to its program",
+  async ([command, flags, micros]) => {
+    const { start, line, folder } = await prepare(command, WRAPPERS.none, { flags })
+    const take = takeDatagrams(join(folder, 'notify'))
+    const child = start(`env NOTIFY_SOCKET="$PWD/notify" ${line}`)
+    await child.untilOutput(/^serving/m)
+    process.kill(child.pid, 'SIGTERM')
+    await child.exited
+    expect(take()).toEqual([`STATUS=stopping the program\nEXTEND_TIMEOUT_USEC=${micros}`])
+  },
+)
+
 test('the page on local development works: a change restarts the program, and the shell overrides a key', async () => {
   const { blocks, start, run, addFile } = await openPage('development.md', 4, cluster().urls[0])
   await addFile('shop', '#!/bin/sh\necho "$GREETING $DB_URL"; exec sleep 600', 0o755)
