@@ -1,5 +1,5 @@
 /** A simulated machine that runs one instance of a program, and restarts its agent whenever the agent exits, as systemd does. */
-import { isSame, SETTLE_MS, SimProgram } from './program.ts'
+import { isInFile, isSame, SETTLE_MS, SimProgram } from './program.ts'
 import { later, now } from './scheduler.ts'
 
 /** For news to reach a copy, and for its program to stop. */
@@ -13,11 +13,16 @@ export class Host {
   isSick = false
   isRetired = false
   hasTypo = false
+  /** Its next agent cannot reach the store. */
+  bootsCutOff = false
+  /** How much longer than usual its next agent takes to appear. */
+  installMs = 0
   agent
   program: SimProgram | undefined
   /** Those that the agent follows. */
   paths: readonly string[] = []
   #starts = 0
+  readonly #cache = new Map()
 
   /** @param isAlone It has no group, and shows what the copies would do without one. */
   constructor(world, service, name: string, isAlone = false) {
@@ -59,13 +64,17 @@ export class Host {
 
   /** Puts the templates of the service's release in place. */
   writeTemplates(): void {
-    const { paths } = this.service
-    const values = KEYS.filter((key) => follows(paths, key)).map((key) => `{{getv "${key}" ""}}`)
-    const keys = JSON.stringify([...paths, '/services/api'])
+    const { paths, command } = this.service
+    const isRender = command === 'render'
+    const values = KEYS.filter((key) => follows(paths, key) && (isRender || isInFile(key))).map(
+      (key) => `{{getv "${key}" ""}}`,
+    )
+    const keys = JSON.stringify(isRender ? [...paths, '/services/api'] : paths)
+    const servers = isRender ? '{{getvs "/services/api/*"}}' : ''
     this.agent.files.set('/conf/conf.d/app.toml', `[template]\nsrc = "app"\ndest = "/app.conf"\nkeys = ${keys}\n`)
     this.agent.files.set(
       '/conf/templates/app',
-      `${values.join(' ')} servers {{getvs "/services/api/*"}} ${this.hasTypo ? 'typo' : ''}`,
+      `${values.join(' ')} servers ${servers} ${this.hasTypo ? 'typo' : ''}`,
     )
     this.paths = paths
   }
@@ -81,31 +90,32 @@ export class Host {
       startedMs: now(),
       rights: { read: ['/app', '/services', ...own], write: [`/services/${service.name}/`, ...own] },
       isHealthy: () => this.isHealthy,
+      isCutOff: this.bootsCutOff,
+      cache: this.#cache,
       spawn: (env) => {
-        const program = new SimProgram(this, this.agent.files.get('/app.conf') ?? Object.values(env).join(' '))
-        this.agent.say(`STARTS ${program.values.map((value) => value.split('/').at(-1)).join(' ')}\n`)
-        world.rules.starting(this, program)
-        this.program = program
-        return program
+        this.program = new SimProgram(this, env)
+        return this.program
       },
     })
     this.writeTemplates()
     this.agent.on('gone', () => {
       world.rules.ended(this)
-      later(world.random.between(500, 4_000), () => this.#start())
+      later(this.installMs + world.random.between(500, 4_000), () => this.#start())
     })
   }
 
   #words(name: string): string[] {
-    const { command, paths, hasCheck, share, name: group } = this.service
+    const { command, paths, hasCheck, hasCache, reloads, share, minHealthy, name: group } = this.service
     const settle = `--settle ${SETTLE_MS}ms`
     const check = hasCheck ? '--check tcp://10.0.0.1:80' : ''
     const turns = this.isOnlyVoter
       ? ''
-      : `--group ${group} --name ${name} --share ${share}% ${settle} --start-timeout 5s ${check}`
+      : `--group ${group} --name ${name} --share ${share}% ${settle} --start-timeout 5s ${check} ${hasCache ? '--cache-dir /cache' : ''}`
     const instance = hasCheck ? `--port 80 --host 10.0.0.1 --id ${this.name} --linger ${LINGER_MS}ms` : ''
     const env = `env ${paths.join(' --prefix ')}`
-    const run = this.isOnlyVoter ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
+    const files = reloads ? '--confdir /conf --reload-signal HUP' : ''
+    const minimum = `--min-healthy ${minHealthy < 1 ? `${100 * minHealthy}%` : minHealthy}`
+    const run = this.isOnlyVoter ? env : `run ${group} --config ${paths.join(' --config ')} ${instance} ${files} ${minimum}`
     const render = `render --confdir /conf --watch --restart ${settle}`
     return `${{ env, run, render }[command]} ${turns} -- app`.split(/ +/)
   }

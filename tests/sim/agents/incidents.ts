@@ -48,6 +48,50 @@ async function deploy(world, service, paths): Promise<void> {
   }
 }
 
+/** As a deploy tool does it: each host is away for a while, and the next one follows when it serves again. */
+async function rollingDeploy(world, service): Promise<void> {
+  const { random } = world
+  const kills = random.chance(0.3)
+  for (const host of hostsOf(world, service)) {
+    const { agent } = host
+    host.installMs = random.wait(8_000) % 40_000
+    if (kills) INCIDENTS.kill(world, host)
+    else host.stop()
+    await world.until(() => host.agent !== agent && host.isHealthy, 60_000)
+    host.installMs = 0
+  }
+}
+
+async function databaseOutage(world): Promise<void> {
+  const set = (isDatabaseDown: boolean): void => {
+    world.note(`== the database is ${isDatabaseDown ? 'away' : 'back'}`)
+    if (isDatabaseDown) world.rules.outage()
+    world.isDatabaseDown = isDatabaseDown
+    for (const host of world.hosts) host.program?.react()
+  }
+  if (world.isDatabaseDown) return
+  set(true)
+  await elapse(world.random.chance(0.5) ? 3_000 : world.random.between(3_000, 40_000))
+  set(false)
+}
+
+/** All copies restart while they cannot reach the store. @param meanwhile What happens to the store until they can. */
+async function bootCutOff(world, service, meanwhile: () => Promise<void>): Promise<void> {
+  const hosts = hostsOf(world, service)
+  for (const host of hosts) Object.assign(host, { bootsCutOff: true }).stop()
+  await elapse(15_000)
+  await meanwhile()
+  world.note('== the store is reachable again')
+  for (const host of hosts) host.bootsCutOff = host.agent.isCutOff = false
+}
+
+function restore(world, backup: number, backupMs: number): void {
+  world.note('== the backup is restored')
+  world.store = world.store.restored(backup)
+  world.store.put('/services/api/1', '10.0.0.9:80')
+  world.rules.restored(backupMs)
+}
+
 function reread(host): void {
   host.world.rules.rereading(host)
   host.rereadMs = now()
@@ -90,6 +134,15 @@ export const INCIDENTS = {
     await deploy(world, service, world.random.pick(RELEASES))
     await aWhile(world)
     await deploy(world, service, before)
+  },
+  'change during a deploy': (world, { service }) =>
+    Promise.all([rollingDeploy(world, service), elapse(world.random.wait(3_000)).then(() => pipeline(world))]),
+  'database outage during a change': (world) => Promise.all([pipeline(world), aWhile(world).then(() => databaseOutage(world))]),
+  'start from the cache': (world, { service }) => bootCutOff(world, service, async () => INCIDENTS['plain write'](world)),
+  async 'start from the cache, and a restore'(world, { service }) {
+    const [{ store }, backup, backupMs] = [world, world.store.log.length, now()]
+    await pipeline(world)
+    await bootCutOff(world, service, async () => world.store === store && restore(world, backup, backupMs))
   },
   'agent restart': (_world, host) => host.stop(),
   'scale up': (world, { service }) => world.addHost(service),
@@ -142,10 +195,7 @@ export const INCIDENTS = {
   async restore(world) {
     const [backup, backupMs] = [world.store.log.length, now()]
     await aWhile(world)
-    world.note('== the backup is restored')
-    world.store = world.store.restored(backup)
-    world.store.put('/services/api/1', '10.0.0.9:80')
-    world.rules.restored(backupMs)
+    restore(world, backup, backupMs)
   },
   retry: (world, { service }) => world.muster(`rollout retry ${service.name}`),
   accept: (world, { service }) => world.muster(`rollout accept ${service.name}`),

@@ -33,6 +33,20 @@ function Orphans() {
 
 const readFile = (path): string => current().files.get(path) ?? ''
 
+/** The cache belongs to the machine, and outlives its agents. */
+function createStateCache({ cacheDir }, ...id) {
+  if (cacheDir === undefined) return undefined
+  const { cache } = current()
+  const name = JSON.stringify(id.slice(0, 2))
+  return {
+    get: (key) => cache.get(name + key),
+    set: (key, value) => void cache.set(name + key, value),
+    logFallbackOnce: () => Object.assign(current(), { hasUsedCache: true }),
+    addEndpoint: nothing,
+    [Symbol.asyncDispose]: nothing,
+  }
+}
+
 function withLog(_flags, run) {
   const own = current()
   const say = (_fields, message): void => own.say(`${message}\n`)
@@ -61,6 +75,7 @@ const STAND_INS = {
   },
   'render/stage.ts': { stageFile },
   'cli/log.ts': { withLog },
+  'cli/cache-flag.ts': { createStateCache },
   'services/agent-status-interfaces.ts': { openStatusInterfaces: nothing },
   'programs/small-heap.ts': { keepHeapSmall: nothing },
 }

@@ -14,40 +14,44 @@ export const isBad = (value: string): boolean => BAD.includes(value.split('-')[1
 export const isSame = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((value) => b.includes(value))
 
+/** The keys that a program with `--reload-signal` reads from its file. It reads the others from its variables. */
+export const isInFile = (key: string): boolean => !key.startsWith('/app/db/')
+
 /** It stands for both the child process and its process tree. */
 export class SimProgram extends EventEmitter {
   readonly pid = this
   readonly pids = []
   readonly startedMs = now()
-  readonly values: readonly string[]
+  values: readonly string[] = []
   isRunning = true
   isStopping = false
   readonly #host
   readonly #agent
-  readonly #readyMs = 100 + 900 * Math.random()
-  readonly #isFileBroken: boolean
+  readonly #variables: string
+  readonly #readyMs: number
+  #isFileBroken = false
 
-  /** @param text Its environment, or its file. */
-  constructor(host, text: string) {
+  constructor(host, env: object) {
     super()
     this.#host = host
     this.#agent = host.agent
-    this.values = valuesIn(text)
-    this.#isFileBroken = /typo|servers \[\]/.test(text)
+    this.#variables = Object.values(env).join(' ')
+    this.#readyMs = host.service.slownessMs + 100 + 900 * Math.random()
+    this.#load('STARTS', host.service.slownessMs)
     this.#after(this.#readyMs, () => this.react())
-    this.#after(SETTLE_MS + 2_500, () => {
-      if (this.#has('explodes')) host.explode()
-      else if (this.#has('leaks')) this.#exit(137)
-    })
+  }
+
+  get isStarting(): boolean {
+    return now() < this.startedMs + this.#readyMs
   }
 
   get isHealthy(): boolean {
-    return this.isRunning && now() >= this.startedMs + this.#readyMs && !this.#isAiling
+    return this.isRunning && !this.isStarting && !this.#isAiling
   }
 
   get #isAiling(): boolean {
     const { isSick, world } = this.#host
-    return isSick || this.#has('hangs') || this.values.some((value) => world.revoked.has(value))
+    return isSick || world.isDatabaseDown || this.#has('hangs') || this.values.some((value) => world.revoked.has(value))
   }
 
   /** Where nothing checks it, a program can show that it fails only by exiting. */
@@ -55,7 +59,13 @@ export class SimProgram extends EventEmitter {
     if (this.#isFileBroken || this.#has('crashes') || (this.#isAiling && this.#host.service.failsFast)) this.#exit(1)
   }
 
+  notify(): void {
+    this.#load('RELOADS', 0)
+    this.react()
+  }
+
   terminate(): void {
+    if (!this.isStopping && !this.#agent.isStopping) this.#host.world.rules.restarting(this.#host)
     this.isStopping = true
     this.#after(500 * Math.random(), () => this.#exit(0))
   }
@@ -65,6 +75,24 @@ export class SimProgram extends EventEmitter {
   forgetDaemons(): void {}
 
   unref(): void {}
+
+  #load(verb: string, delayMs: number): void {
+    const host = this.#host
+    const file = this.#agent.files.get('/app.conf') ?? ''
+    const values = [
+      ...valuesIn(this.#variables).filter((value) => file === '' || !isInFile(keyOf(value))),
+      ...valuesIn(file),
+    ]
+    this.values = values
+    this.#isFileBroken = /typo|servers \[\]/.test(file)
+    this.#agent.say(`${verb} ${values.map((value) => value.split('/').at(-1)).join(' ')}\n`)
+    host.world.rules.starting(host, this)
+    this.#after(delayMs + SETTLE_MS + 2_500, () => {
+      if (this.values !== values) return
+      if (this.#has('explodes')) host.explode()
+      else if (this.#has('leaks')) this.#exit(137)
+    })
+  }
 
   #has(effect: string): boolean {
     return this.values.some((value) => value.endsWith(effect))

@@ -1,4 +1,5 @@
 /** Checks the six rules of docs/rollouts.md against the configuration that the programs run and the output of the commands. */
+import { Availability } from './availability.ts'
 import { follows, LINGER_MS, NEWS_MS } from './host.ts'
 import { Ledger } from './ledger.ts'
 import { isBad, isSame, keyOf, PASSWORD, SETTLE_MS, valuesIn } from './program.ts'
@@ -16,8 +17,9 @@ const STORED = { leftMs: undefined, isUndone: false }
 export class Rules {
   readonly violations = new Map<number, string>()
   /** How often each rule had something to judge. */
-  readonly judged = [0, 0, 0, 0, 0, 0]
+  readonly judged = [0, 0, 0, 0, 0, 0, 0]
   readonly #world
+  readonly #availability: Availability
   #ledgers = { web: new Ledger(), jobs: new Ledger() }
   /** Of each value: who wrote it and when, when it last left the store, and whether a restore has undone the write. */
   readonly #writes = new Map<string, { author: string; atMs: number; leftMs?: number; isUndone?: boolean }>()
@@ -30,6 +32,7 @@ export class Rules {
 
   constructor(world) {
     this.#world = world
+    this.#availability = new Availability(world)
   }
 
   broken(rule: number, text: string): void {
@@ -48,6 +51,7 @@ export class Rules {
   restored(backupMs: number): void {
     for (const write of this.#writes.values()) write.isUndone ||= write.atMs > backupMs
     this.#ledgers = { web: new Ledger(), jobs: new Ledger() }
+    this.#availability.restored()
     for (const what of ['restore', 'network']) this.#see(what)
     for (const { name } of this.#world.services) this.#excused.add(name)
     for (const value of this.#world.stored()) Object.assign(this.#writes.get(value), STORED)
@@ -65,6 +69,25 @@ export class Rules {
       ledger.isTrying(host.agent.name, this.#world.store.files(`/_rollouts/${host.service.name}`))
     )
       for (const { name } of [host.service, host.agent]) this.#see(`doubt in ${name}`)
+  }
+
+  /** An outage of the database may be blamed on a change only where most copies on the old version cannot show that they have it too. */
+  outage(): void {
+    for (const host of this.#world.copies) {
+      const { lanes } = this.#ledgerOf(host)
+      const good = [...lanes.values()].find(({ state }) => `${state.paths}` === `${host.paths}`)?.good ?? []
+      const witnesses = this.#releaseOf(host).filter(
+        (one) => one !== host && one.isReporting && one.isHealthy && isSame(one.program.values, good),
+      )
+      if (witnesses.length < 2) this.disturbed(host)
+    }
+  }
+
+  /** An agent signals its program, to restart it. */
+  restarting(host): void {
+    if (host.isOnlyVoter) return
+    const problem = this.#availability.restarting(host)
+    if (!this.#isRecent(`${host.service.name} is forced`, LINGER_MS + NEWS_MS)) this.#judge(0, problem)
   }
 
   /** A death is noticed before the next turn, and not by a copy that is draining for its own. */
@@ -112,7 +135,7 @@ export class Rules {
       const refused = values.find((value) => !had.has(value) && ledger.isRefused(value, now() - NEWS_MS))
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)
     }
-    if (host.program === undefined && !this.#isRecent('restore')) {
+    if (host.program === undefined && !host.agent.hasUsedCache && !this.#isRecent('restore')) {
       const stale = values.find((value) => this.#isOutdated(value, ledger, host))
       this.#judge(2, stale && `${host.name} started with ${stale}, though the group had confirmed a later value`)
     }
@@ -125,6 +148,7 @@ export class Rules {
       return
     const hasOtherReason =
       host.isSick ||
+      this.#world.isDatabaseDown ||
       this.#isRecent(`fault in ${host.service.name}`) ||
       [...agent.workedWith, ...program.values].some((value) => this.#isHarmful(value))
     this.#judge(6, !hasOtherReason && `${host.name} ended instead of going back to its last good file`)
@@ -132,6 +156,9 @@ export class Rules {
 
   tick(): void {
     const { copies, hosts, store, lossRate } = this.#world
+    this.#availability.tick()
+    for (const [group, { lanes }] of Object.entries(this.#ledgers))
+      if ([...lanes.values()].some(({ state }) => state.isAccepted)) this.#see(`${group} is forced`)
     if (store.isFull || lossRate > 0 || hosts.some(({ agent }) => agent.isCutOff)) this.#see('network')
     if (lossRate > 0) this.#see('loss')
     for (const host of copies) {
@@ -142,7 +169,7 @@ export class Rules {
       if (host.isHealthy && !program.isStopping && now() > program.startedMs + SETTLE_MS)
         agent.workedWith = program.values
       // A copy without a group would have ended here, and forgotten its last good file.
-      if (host.isSick && service.failsFast) agent.workedWith = undefined
+      if ((host.isSick || this.#world.isDatabaseDown) && service.failsFast) agent.workedWith = undefined
       if (service.command === 'render' && (host.hasTypo || store.files('/services/api').length === 0))
         this.#see('broken file')
       this.#noteIfDown(host)
@@ -169,7 +196,7 @@ export class Rules {
     const isListed = ({ service, name }): boolean =>
       service.command !== 'run' || !service.hasCheck || store.files(`/services/${service.name}/${name}`).length > 0
     const late = copies.find((host) => !host.isHealthy || !host.isCurrent() || !isListed(host))
-    this.judged[2] += Number(late === undefined)
+    this.judged[3] += Number(late === undefined)
     return late && `${late.name} does not serve with ${this.#world.stored(late.paths).join(' ')}`
   }
 
@@ -250,6 +277,7 @@ export class Rules {
       `${author} sets ${paths} to ${JSON.stringify(shown, (_name, part) => (part?.id ? `${part.id.slice(0, 8)}@${part.index}` : part))}`,
     )
     if (author.startsWith('rollout')) this.#see('operator')
+    if (state.isAccepted) this.#see(`${group} is forced`)
     // An operator has decided, or the change has now passed where it had failed.
     if (author.startsWith('rollout') || (state.earlier?.judge !== undefined && state.rollCall !== undefined))
       ledger.lift()
@@ -319,8 +347,13 @@ export class Rules {
     return this.#isRecent(`${host.service.name} ${host.paths} is down`, 4_000)
   }
 
-  #noteIfDown({ service, paths }): void {
-    const release = this.#world.copies.filter((one) => one.service === service && `${one.paths}` === `${paths}`)
+  #releaseOf({ service, paths }) {
+    return this.#world.copies.filter((one) => one.service === service && `${one.paths}` === `${paths}`)
+  }
+
+  #noteIfDown(host): void {
+    const { service, paths } = host
+    const release = this.#releaseOf(host)
     for (const one of release) if (this.#isAiling(one)) this.#see(`${one.agent.name} ails`)
     // A program that has crashed counts as healthy again only after the settle time.
     const rest = release.filter(({ agent }) => !this.#isRecent(`${agent.name} ails`, 8_000))
@@ -336,6 +369,7 @@ export class Rules {
     const isHarmed = (value): boolean => this.#isHarmful(value) && this.#ledgerOf(host).confirmed.has(value)
     return (
       host.isSick ||
+      this.#world.isDatabaseDown ||
       this.#isRecent(`${host.agent.name} is cut off`, 5_000) ||
       !host.agent.isAlive ||
       host.agent.isStopping ||
@@ -345,7 +379,7 @@ export class Rules {
   }
 
   #judge(rule: number, problem): void {
-    this.judged[rule - 1] += 1
+    this.judged[rule] += 1
     if (problem) this.broken(rule, problem)
   }
 

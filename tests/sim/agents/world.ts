@@ -15,6 +15,7 @@ export class World extends Day {
   readonly revoked = new Set<string>()
   readonly rules = new Rules(this)
   services = []
+  isDatabaseDown = false
 
   get copies(): Host[] {
     return this.hosts.filter(({ isRetired, isOnlyVoter: isAlone }) => !isRetired && !isAlone)
@@ -45,13 +46,18 @@ export class World extends Day {
     this.store.put('/services/api/1', '10.0.0.9:80')
     this.services = (random.chance(0.25) ? ['web', 'jobs'] : ['web']).map((name) => {
       const hasCheck = random.chance(0.6)
-      const command = random.pick(['run', 'env', 'render'])
+      const command = random.pick(['run', 'run', 'env', 'render'])
       const failsFast = !hasCheck || random.chance(0.3)
       return {
         name,
         command,
         hasCheck,
         failsFast,
+        // Only a check can show that a program is still starting. The slowest need more than `--start-timeout`.
+        slownessMs: hasCheck && random.chance(0.3) ? random.between(1_000, 8_000) : 0,
+        reloads: command === 'run' && random.chance(0.25),
+        hasCache: random.chance(0.5),
+        minHealthy: random.pick([0.5, 0.5, 0.75, 1]),
         paths: random.pick(RELEASES),
         share: random.pick([25, 25, 50, 100]),
       }
