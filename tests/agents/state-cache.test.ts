@@ -2,8 +2,8 @@
 import { chmodSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { FallbackKeys } from '../../src/agents/feeds/fallback-keys.ts'
 import { loginName } from '../../src/agents/login.ts'
-import { LastGoodKeys } from '../../src/agents/render/last-good.ts'
 import { StateCache } from '../../src/agents/state-cache.ts'
 import { StoreHealth } from '../../src/agents/store-health.ts'
 import { ApiError } from '../../src/client/errors.ts'
@@ -51,7 +51,7 @@ test('the cache is used only with the same login and at least one endpoint in co
 test('keys are evicted from the cache when the store denies access to them', async () => {
   await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
   const start = (snapshot) => {
-    const lastGood = new LastGoodKeys(new LogBook(), cache)
+    const lastGood = new FallbackKeys(new LogBook(), cache)
     lastGood.recordGood('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
   }
   const failWith = (error) => () =>

@@ -1,8 +1,8 @@
 /** Tests lists and hidden keys across releases that follow different paths. The simulation covers only plain values. */
 import { expect, test } from 'vitest'
+import { DocumentSource } from '../../src/agents/feeds/document-source.ts'
+import { readSnapshot } from '../../src/agents/feeds/feed.ts'
 import { SILENT_LOG } from '../../src/agents/log.ts'
-import { DocumentSource } from '../../src/agents/render/document-source.ts'
-import { readSnapshot } from '../../src/agents/render/feed.ts'
 import { lastGoodSettings, refusalsOf } from '../../src/rollout/confirmed-values.ts'
 import { loadSettings, settingsOf, settingsToWrites } from '../../src/rollout/settings.ts'
 import { startChanges } from '../support/changes-rig.ts'

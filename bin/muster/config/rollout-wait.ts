@@ -7,7 +7,7 @@
 import type { Command } from 'commander'
 import { type AppliedTxn, type Comparison, compare } from '../../../src/agents/apply/apply.ts'
 import { ConfigError } from '../../../src/agents/apply/errors.ts'
-import { DURATION_MS_MAX } from '../../../src/agents/render/duration.ts'
+import { DURATION_MS_MAX } from '../../../src/agents/feeds/duration.ts'
 import {
   type AppliedChange,
   awaitOtherRollouts,

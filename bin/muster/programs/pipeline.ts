@@ -6,11 +6,11 @@
  * The parts in brackets are optional. Only the group needs muster, so everything else works with etcd too.
  */
 import process from 'node:process'
+import { DocumentSource } from '../../../src/agents/feeds/document-source.ts'
+import { PathWatcher } from '../../../src/agents/feeds/follower.ts'
+import { FetchedKeys } from '../../../src/agents/feeds/key-source.ts'
 import { loginName } from '../../../src/agents/login.ts'
 import type { HealthCheck } from '../../../src/agents/register/checks/check.ts'
-import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathWatcher } from '../../../src/agents/render/follower.ts'
-import { FetchedKeys } from '../../../src/agents/render/key-source.ts'
 import { RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { type ChangeRules, ProgramConfiguration, type VariableSettings } from '../../../src/agents/run/configuration.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'

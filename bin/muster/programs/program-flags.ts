@@ -1,6 +1,6 @@
 /** The flags for the supervised program that `muster run`, `env` and `render` share. */
 import { InvalidArgumentError, Option } from 'commander'
-import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../../../src/agents/render/duration.ts'
+import { type DebounceWait, DURATION_MAX, DURATION_MS_MAX, parseWait } from '../../../src/agents/feeds/duration.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import type { VariableSettings } from '../../../src/agents/run/configuration.ts'
 import { keyPath } from '../cli/connection.ts'

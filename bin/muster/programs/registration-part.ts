@@ -1,12 +1,12 @@
 /** The part of the pipeline that registers the program's services, and lists them as the supervisor decides. */
 import { once } from 'node:events'
 import { isIP } from 'node:net'
+import type { FeedSource } from '../../../src/agents/feeds/feed.ts'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
 import type { HealthCheck } from '../../../src/agents/register/checks/check.ts'
 import { watchAddresses } from '../../../src/agents/register/own-address.ts'
 import { type Service, withUpdatedAddress } from '../../../src/agents/register/service.ts'
-import type { FeedSource } from '../../../src/agents/render/feed.ts'
 import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
 import { activationSockets } from '../../../src/agents/supervisor/launch.ts'
 import { isInUse } from '../../../src/agents/supervisor/orphans.ts'

@@ -4,11 +4,11 @@
  * `register.ts` and `registrator.ts` supply the services. An agent that runs a program is a pipeline instead (`../programs/pipeline.ts`).
  */
 
+import type { FeedSource } from '../../../src/agents/feeds/feed.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts'
 import { createKeyStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
-import type { FeedSource } from '../../../src/agents/render/feed.ts'
 import type { RegistrationSettingsWithTtl } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'

@@ -4,13 +4,13 @@ import { isDeepStrictEqual } from 'node:util'
 import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
-import { Debounce } from '../render/debounce.ts'
-import type { DebounceWait } from '../render/duration.ts'
+import { Debounce } from '../feeds/debounce.ts'
+import type { DebounceWait } from '../feeds/duration.ts'
+import { FallbackKeys } from '../feeds/fallback-keys.ts'
+import type { Snapshot } from '../feeds/feed.ts'
+import type { PathWatcher } from '../feeds/follower.ts'
+import type { KeyConsumer, KeySource } from '../feeds/key-source.ts'
 import { RenderError } from '../render/errors.ts'
-import type { Snapshot } from '../render/feed.ts'
-import type { PathWatcher } from '../render/follower.ts'
-import type { KeyConsumer, KeySource } from '../render/key-source.ts'
-import { LastGoodKeys } from '../render/last-good.ts'
 import type { StateCache } from '../state-cache.ts'
 import { environmentOf, mergeEnvironments, type ProgramEnvironment } from './environment.ts'
 
@@ -44,7 +44,7 @@ const TRIAL_MS = 3_000
 
 export class EnvFollower implements KeyConsumer {
   readonly #options: EnvFollowerOptions
-  readonly lastGood: LastGoodKeys
+  readonly lastGood: FallbackKeys
   #current: ProgramEnvironment | undefined
   #problem: string | undefined
   #checkNow: () => void = () => undefined
@@ -54,7 +54,7 @@ export class EnvFollower implements KeyConsumer {
 
   constructor(options: EnvFollowerOptions) {
     this.#options = options
-    this.lastGood = new LastGoodKeys(options.log, options.cache)
+    this.lastGood = new FallbackKeys(options.log, options.cache)
   }
 
   get problem(): string | undefined {

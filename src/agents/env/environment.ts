@@ -5,7 +5,7 @@
  */
 
 import { isShapeKey, shapeKey } from '../../document/shape.ts'
-import { LACKS_HIDDEN_KEYS } from '../render/document-source.ts'
+import { LACKS_HIDDEN_KEYS } from '../feeds/document-source.ts'
 import { RenderError } from '../render/errors.ts'
 import { compareBytes } from '../render/template/values.ts'
 

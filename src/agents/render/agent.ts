@@ -7,14 +7,14 @@
 import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { Log } from '../../platform/logger.ts'
+import { Backoff } from '../feeds/backoff.ts'
+import { FallbackKeys } from '../feeds/fallback-keys.ts'
+import type { FeedSource } from '../feeds/feed.ts'
+import { PathWatcher } from '../feeds/follower.ts'
+import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../feeds/key-source.ts'
 import type { StateCache } from '../state-cache.ts'
-import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
-import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
-import { PathWatcher } from './follower.ts'
-import { FetchedKeys, FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from './key-source.ts'
-import { LastGoodKeys } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
 import { type FileCrash, type JobSettings, TemplateJob } from './template-job.ts'
@@ -35,7 +35,7 @@ export interface RenderAgentOptions {
 }
 
 export class RenderAgent implements KeyConsumer {
-  readonly lastGood: LastGoodKeys
+  readonly lastGood: FallbackKeys
   readonly #options: RenderAgentOptions
   readonly #follower: PathWatcher
   #jobs: readonly TemplateJob[] = []
@@ -57,7 +57,7 @@ export class RenderAgent implements KeyConsumer {
 
   constructor(options: RenderAgentOptions) {
     this.#options = options
-    this.lastGood = new LastGoodKeys(options.log, options.cache)
+    this.lastGood = new FallbackKeys(options.log, options.cache)
     this.#follower = new PathWatcher(options.source, options.log)
   }
 

@@ -3,7 +3,7 @@
  * tracks unknown fields.
  */
 import { constants } from 'node:os'
-import { type DebounceWait, DURATION_MAX, parseDuration, parseWait } from './duration.ts'
+import { type DebounceWait, DURATION_MAX, parseDuration, parseWait } from '../feeds/duration.ts'
 import { RenderError } from './errors.ts'
 
 type TomlTable = Readonly<Record<string, unknown>>

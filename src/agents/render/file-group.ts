@@ -5,13 +5,13 @@
  * replaces the files.
  */
 
-import { Backoff } from './backoff.ts'
-import { Debounce } from './debounce.ts'
-import type { DebounceWait } from './duration.ts'
-import type { Snapshot } from './feed.ts'
+import { Backoff } from '../feeds/backoff.ts'
+import { Debounce } from '../feeds/debounce.ts'
+import type { DebounceWait } from '../feeds/duration.ts'
+import { FallbackKeys } from '../feeds/fallback-keys.ts'
+import type { Snapshot } from '../feeds/feed.ts'
+import { FollowedKeys, type KeySource } from '../feeds/key-source.ts'
 import { FileSwap, type StagedJob } from './file-swap.ts'
-import { FollowedKeys, type KeySource } from './key-source.ts'
-import { LastGoodKeys } from './last-good.ts'
 import { targetsChild } from './reload.ts'
 import type { FileCrash, FileTexts, JobSettings, TemplateJob } from './template-job.ts'
 
@@ -39,7 +39,7 @@ export class FileGroup {
   /** The longest debounce times of the group's templates. */
   readonly wait: DebounceWait
   readonly #keys: KeySource
-  readonly #lastGood: LastGoodKeys
+  readonly #lastGood: FallbackKeys
   readonly #settings: JobSettings
   readonly #hooks: GroupHooks
   readonly #debounce: Debounce
@@ -60,7 +60,7 @@ export class FileGroup {
     keys: KeySource,
     settings: JobSettings,
     hooks: GroupHooks = {},
-    lastGood = new LastGoodKeys(settings.log),
+    lastGood = new FallbackKeys(settings.log),
   ) {
     this.#lastGood = lastGood
     this.jobs = jobs

@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { isReadableOnlyByGroup } from '../../platform/replace-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
-import type { DebounceWait } from './duration.ts'
+import type { DebounceWait } from '../feeds/duration.ts'
 import { configError, fieldOf, TomlFields } from './fields.ts'
 import { cleanPath } from './functions/glob.ts'
 import { groupId, userId } from './owners.ts'

@@ -5,8 +5,8 @@
 import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
+import { DURATION_MS_MAX } from '../feeds/duration.ts'
 import { describeReadError } from './directory.ts'
-import { DURATION_MS_MAX } from './duration.ts'
 import { RenderError } from './errors.ts'
 import { configError, TomlFields } from './fields.ts'
 

@@ -12,9 +12,9 @@ import { type CohortScope, containsChanges, type KeyChanges } from '../../rollou
 import { hasReadUpTo } from '../../rollout/outcome.ts'
 import { type Cohort, SEEN_SENTINEL } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
+import { DocumentSource } from '../feeds/document-source.ts'
+import { readSnapshot, type Snapshot } from '../feeds/feed.ts'
 import { SILENT_LOG } from '../log.ts'
-import { DocumentSource } from '../render/document-source.ts'
-import { readSnapshot, type Snapshot } from '../render/feed.ts'
 import { versionedPairs } from './versioned-keys.ts'
 
 type PathSnapshots = readonly (readonly [path: string, now: Snapshot])[]

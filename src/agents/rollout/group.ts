@@ -6,10 +6,10 @@
  */
 
 import { trustedReason } from '../../platform/public-reason.ts'
-import { Debounce } from '../render/debounce.ts'
-import type { DebounceWait } from '../render/duration.ts'
-import type { PathWatcher } from '../render/follower.ts'
-import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../render/key-source.ts'
+import { Debounce } from '../feeds/debounce.ts'
+import type { DebounceWait } from '../feeds/duration.ts'
+import type { PathWatcher } from '../feeds/follower.ts'
+import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../feeds/key-source.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Participant } from './participant.ts'
 import type { ManagedProgram, NewestVersion, ParticipantOptions } from './ports.ts'

@@ -6,7 +6,7 @@ import type { Log } from '../../platform/logger.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import type { ParticipantReport } from '../../rollout/records.ts'
 import type { VersionSettings } from '../../rollout/settings.ts'
-import type { FeedSource } from '../render/feed.ts'
+import type { FeedSource } from '../feeds/feed.ts'
 
 /** The configuration that is currently in the store. */
 export interface NewestVersion {

@@ -3,7 +3,7 @@
  * only in the log.
  */
 import { type Diagnosis, type PublicReason, publicReason, trustedReason } from '../../platform/public-reason.ts'
-import type { KeyConsumer } from '../render/key-source.ts'
+import type { KeyConsumer } from '../feeds/key-source.ts'
 
 const GENERIC_REASON = publicReason`the settings cannot be applied`
 const REASON_BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([

@@ -4,10 +4,10 @@
  */
 import { isWithin } from '../../document/node.ts'
 import { type KeyValuePairs, settingsOf, type VersionSettings } from '../../rollout/settings.ts'
+import { FallbackKeys } from '../feeds/fallback-keys.ts'
+import type { Snapshot } from '../feeds/feed.ts'
+import type { KeySource } from '../feeds/key-source.ts'
 import type { AgentLog } from '../log.ts'
-import type { Snapshot } from '../render/feed.ts'
-import type { KeySource } from '../render/key-source.ts'
-import { LastGoodKeys } from '../render/last-good.ts'
 import type { NewestVersion } from './ports.ts'
 
 /** Registrator writes instances below these paths without a TTL. */
@@ -24,7 +24,7 @@ export class VersionedKeys implements KeySource {
   readonly #keys: KeySource
   readonly #rollsOutTtlKeys: boolean
   /** Keeps a path that the store has lost from counting as a change. */
-  readonly #lastGood: LastGoodKeys
+  readonly #lastGood: FallbackKeys
   readonly #lastSnapshots = new Map<string, Snapshot>()
 
   constructor(
@@ -39,7 +39,7 @@ export class VersionedKeys implements KeySource {
     this.paths = [...new Set(followed)].filter((path) => !live.some((one) => isWithin(one, path))).sort()
     this.live = live.filter((one) => this.paths.some((path) => isWithin(path, one))).sort()
     this.#keys = keys
-    this.#lastGood = new LastGoodKeys(log)
+    this.#lastGood = new FallbackKeys(log)
   }
 
   prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {

@@ -11,7 +11,7 @@ import type { FollowTogetherOptions } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
 import { scaledToHeap } from '../../platform/heap-scaling.ts'
-import type { FeedSource, FeedView } from '../render/feed.ts'
+import type { FeedSource, FeedView } from '../feeds/feed.ts'
 
 /** Subscribers that are added within this time cause only one restart of the stream. */
 const BATCH_DELAY_MS = 20

@@ -1,7 +1,7 @@
 /** Tests when a template is rendered: after changes, after failures, and never concurrently. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { KeySource } from '../../../src/agents/feeds/key-source.ts'
 import { FileGroup } from '../../../src/agents/render/file-group.ts'
-import type { KeySource } from '../../../src/agents/render/key-source.ts'
 import { parseResource } from '../../../src/agents/render/resource.ts'
 import { type JobSettings, TemplateJob } from '../../../src/agents/render/template-job.ts'
 

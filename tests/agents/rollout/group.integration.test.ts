@@ -1,9 +1,9 @@
 /** Tests when a change becomes a rollout version, and when a participant counts as running that version. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Debounce } from '../../../src/agents/render/debounce.ts'
-import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import { PathWatcher } from '../../../src/agents/render/follower.ts'
+import { Debounce } from '../../../src/agents/feeds/debounce.ts'
+import { DocumentSource } from '../../../src/agents/feeds/document-source.ts'
+import { PathWatcher } from '../../../src/agents/feeds/follower.ts'
 import { RolloutGroup } from '../../../src/agents/rollout/group.ts'
 import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'

@@ -47,7 +47,8 @@ export class Availability {
         !one.isOnlyVoter &&
         (isServing(one) || this.#servedMs.get(one) > decidedMs - NOTICE_MS),
     )
-    const min = service.minHealthy < 1 ? Math.max(1, Math.floor(service.minHealthy * copies.length)) : service.minHealthy
+    const min =
+      service.minHealthy < 1 ? Math.max(1, Math.floor(service.minHealthy * copies.length)) : service.minHealthy
     return others.length < min && `${host.name} was stopped, and ${others.length} of ${copies.length} copies serve`
   }
 

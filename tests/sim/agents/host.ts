@@ -72,10 +72,7 @@ export class Host {
     const keys = JSON.stringify(isRender ? [...paths, '/services/api'] : paths)
     const servers = isRender ? '{{getvs "/services/api/*"}}' : ''
     this.agent.files.set('/conf/conf.d/app.toml', `[template]\nsrc = "app"\ndest = "/app.conf"\nkeys = ${keys}\n`)
-    this.agent.files.set(
-      '/conf/templates/app',
-      `${values.join(' ')} servers ${servers} ${this.hasTypo ? 'typo' : ''}`,
-    )
+    this.agent.files.set('/conf/templates/app', `${values.join(' ')} servers ${servers} ${this.hasTypo ? 'typo' : ''}`)
     this.paths = paths
   }
 
@@ -115,7 +112,9 @@ export class Host {
     const env = `env ${paths.join(' --prefix ')}`
     const files = reloads ? '--confdir /conf --reload-signal HUP' : ''
     const minimum = `--min-healthy ${minHealthy < 1 ? `${100 * minHealthy}%` : minHealthy}`
-    const run = this.isOnlyVoter ? env : `run ${group} --config ${paths.join(' --config ')} ${instance} ${files} ${minimum}`
+    const run = this.isOnlyVoter
+      ? env
+      : `run ${group} --config ${paths.join(' --config ')} ${instance} ${files} ${minimum}`
     const render = `render --confdir /conf --watch --restart ${settle}`
     return `${{ env, run, render }[command]} ${turns} -- app`.split(/ +/)
   }

@@ -137,8 +137,10 @@ export const INCIDENTS = {
   },
   'change during a deploy': (world, { service }) =>
     Promise.all([rollingDeploy(world, service), elapse(world.random.wait(3_000)).then(() => pipeline(world))]),
-  'database outage during a change': (world) => Promise.all([pipeline(world), aWhile(world).then(() => databaseOutage(world))]),
-  'start from the cache': (world, { service }) => bootCutOff(world, service, async () => INCIDENTS['plain write'](world)),
+  'database outage during a change': (world) =>
+    Promise.all([pipeline(world), aWhile(world).then(() => databaseOutage(world))]),
+  'start from the cache': (world, { service }) =>
+    bootCutOff(world, service, async () => INCIDENTS['plain write'](world)),
   async 'start from the cache, and a restore'(world, { service }) {
     const [{ store }, backup, backupMs] = [world, world.store.log.length, now()]
     await pipeline(world)

@@ -1,6 +1,6 @@
 /** Tests that a feed reflects the store, even when events arrive faster than they can be processed. */
 import { expect, test } from 'vitest'
-import { type FeedSource, PathFeed } from '../../../src/agents/render/feed.ts'
+import { type FeedSource, PathFeed } from '../../../src/agents/feeds/feed.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { View } from '../../../src/client/watch/follow.ts'
 

@@ -4,8 +4,8 @@
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { FallbackKeys } from '../../../src/agents/feeds/fallback-keys.ts'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
-import { LastGoodKeys } from '../../../src/agents/render/last-good.ts'
 import { parseConfdTemplate, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
@@ -21,7 +21,7 @@ test.each([
   ['vanished without an event', [gone(99, { isReread: true })], true],
   ['were lost, but whose directory was recreated', [gone(3), gone(4, { missing: false })], false],
 ])('uses the last good keys only if data loss is suspected: keys that %s', (_, snapshots, areKept) => {
-  const lastGood = new LastGoodKeys(SILENT_LOG)
+  const lastGood = new FallbackKeys(SILENT_LOG)
   const used = [GOOD, ...snapshots].map((snapshot) => {
     const read = lastGood.read('file', { snapshot: () => snapshot }, ['/app'])
     lastGood.recordGood('file', ['/app'], read)

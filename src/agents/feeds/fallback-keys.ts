@@ -13,7 +13,7 @@ import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import type { Snapshot } from './feed.ts'
 import { type KeySource, snapshotsOf } from './key-source.ts'
 
-export class LastGoodKeys {
+export class FallbackKeys {
   readonly #log: AgentLog
   readonly #cache: StateCache | undefined
   #inGracePeriod = true
