@@ -50,8 +50,8 @@ export interface SupervisorOptions {
   readonly listing?: ServiceListing | undefined
 }
 
-/** Emits `start` just after each start of the program. */
-export class Supervisor extends EventEmitter<{ start: [] }> {
+/** Emits `start` just after each start of the program, and `step` whenever its vitals or its listing may have changed. */
+export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
   /** The complete environment for the next start. */
   env: NodeJS.ProcessEnv = process.env
   /** Whether another version of the configuration may fix a program that exits now. If not, the supervisor ends. */
@@ -210,6 +210,7 @@ export class Supervisor extends EventEmitter<{ start: [] }> {
     if (waitMs !== NEVER) this.#timer = setTimeout(() => this.#step({ kind: 'tick' }), Math.min(waitMs, TIMER_MS_MAX))
     for (const waiter of this.#waiters) waiter()
     if (this.#lifecycle.isEnding) this.#shutdown.abort()
+    this.emit('step')
   }
 
   /** @returns an input to process immediately, if any. */
