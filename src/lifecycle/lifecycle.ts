@@ -4,6 +4,7 @@
  *
  * An input only records a fact. Each step then derives the next actions from all facts, so no order of inputs needs a special case.
  */
+import { startLimitMs } from './start-limit.ts'
 import { TrafficState } from './traffic.ts'
 import { Trial } from './trial.ts'
 import {
@@ -45,6 +46,8 @@ export class Lifecycle {
   #health: HealthResult | undefined
   #startedMs = NEVER
   #hasPassedCheck = false
+  /** How long the last process that passed its check took to do so. */
+  #lastStartMs: number | undefined
 
   constructor(settings: LifecycleSettings) {
     this.#settings = settings
@@ -71,19 +74,25 @@ export class Lifecycle {
     return this.#phase === 'running' && this.#dueMs !== NEVER
   }
 
+  /** How long a new process may take to pass its check. */
+  get startLimitMs(): number {
+    return startLimitMs(this.#settings.startTimeoutMs, this.#lastStartMs)
+  }
+
   /** When the next `tick` is needed. */
   get dueMs(): number {
     return this.#phase === 'ended' ? NEVER : Math.min(this.#dueMs, this.#traffic.dueMs, this.#trial?.dueMs ?? NEVER)
   }
 
   vitals(nowMs: number): ProgramVitals {
-    const { check, startTimeoutMs } = this.#settings
+    const { check } = this.#settings
     const run = {
       uptimeMs: Math.max(0, nowMs - this.#startedMs),
       exit: this.#phase === 'down' ? this.#exitText : undefined,
+      hasPassed: this.#hasPassedCheck,
     }
     if (check === 'none') return { ...run, check }
-    if (this.#health === undefined || (!this.#hasPassedCheck && run.uptimeMs < startTimeoutMs))
+    if (this.#health === undefined || (!this.#hasPassedCheck && run.uptimeMs < this.startLimitMs))
       return { ...run, check: 'pending' }
     return { ...run, check: this.#health.status === 'critical' ? 'failing' : 'passing', output: this.#health.output }
   }
@@ -117,9 +126,7 @@ export class Lifecycle {
         this.#trial = undefined
         break
       case 'checked':
-        this.#health = input.health
-        this.#hasPassedCheck ||= input.health.isSuccess && input.health.status !== 'critical'
-        if (input.health.isSuccess && this.#settings.check === 'always') this.#dueMs = NEVER
+        this.#recordHealth(input.health, nowMs)
         break
       case 'exited':
         this.#recordExit(input.status, input.mayRecover)
@@ -149,6 +156,14 @@ export class Lifecycle {
     }
   }
 
+  #recordHealth(health: HealthResult, nowMs: number): void {
+    this.#health = health
+    if (health.isSuccess && this.#settings.check === 'always') this.#dueMs = NEVER
+    if (this.#hasPassedCheck || !health.isSuccess || health.status === 'critical') return
+    this.#hasPassedCheck = true
+    this.#lastStartMs = nowMs - this.#startedMs
+  }
+
   #recordExit(status: number, mayRecover: boolean): void {
     this.#exitStatus = status
     this.#enter('down', NEVER)
@@ -167,18 +182,20 @@ export class Lifecycle {
 
   #startIfDue(nowMs: number): readonly LifecycleOutput[] {
     if (!this.isStartPending || this.#hasProcess) return []
-    const { check, startTimeoutMs } = this.#settings
     this.#hasNewVersion = false
     this.#hasPassedCheck = false
     this.#startedMs = nowMs
-    this.#enter('running', nowMs + (check === 'always' ? startTimeoutMs : RELOAD_GRACE_MS))
+    this.#enter('running', nowMs + (this.#settings.check === 'always' ? this.startLimitMs : RELOAD_GRACE_MS))
     return [{ kind: 'start' }]
   }
 
   #advanceTrial(nowMs: number, health: HealthResult | undefined): readonly LifecycleOutput[] {
     if (this.#trial === undefined || this.#hasNewVersion) return []
+    const startDueMs = this.#hasPassedCheck ? nowMs : this.#startedMs + this.startLimitMs
     const output: LifecycleOutput | undefined =
-      this.#phase === 'down' ? { kind: 'trialEnded', failure: this.#exitText } : this.#trial.advance(nowMs, health)
+      this.#phase === 'down'
+        ? { kind: 'trialEnded', failure: this.#exitText }
+        : this.#trial.advance(nowMs, health, startDueMs)
     if (output?.kind === 'trialEnded') this.#trial = undefined
     return output === undefined ? [] : [output]
   }

@@ -6,7 +6,7 @@
 export interface LifecycleSettings {
   /** `always`: the program is listed only while its check passes. `for rollouts`: the check does not affect the listing. */
   readonly check: 'none' | 'for rollouts' | 'always'
-  /** How long the check may take to pass after a change. */
+  /** How long the check may take to pass after a reload. A new process may get longer: see `startLimitMs`. */
   readonly startTimeoutMs: number
   /** How long unlisting may take. After that the store counts as unreachable. */
   readonly unlistTimeoutMs: number
@@ -34,8 +34,10 @@ export interface ProgramVitals {
   readonly uptimeMs: number
   /** Describes the exit, if the process has exited. */
   readonly exit?: string | undefined
-  /** `pending`: the check has not passed yet, and the start timeout has not expired. */
+  /** `pending`: the check has not passed yet, and the start limit has not expired. */
   readonly check: 'none' | 'pending' | 'passing' | 'failing'
+  /** This process has passed its check at least once. Always false without a check. */
+  readonly hasPassed: boolean
   readonly output?: string | undefined
 }
 

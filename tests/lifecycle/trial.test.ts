@@ -26,7 +26,12 @@ test.each([
   ['always', 'good@1 tick@101 blip@102', []],
   ['always', 'good@1 tick@101 blip@102 good@103', ['passed']],
   ['for rollouts', 'good@1 bad@50', ['the health check failed: status 503']],
-  ['for rollouts', 'bad@1 tick@1000', ['the health check did not pass within 1 s: status 503']],
+  ['for rollouts', 'bad@1 tick@3999', []],
+  [
+    'for rollouts',
+    'bad@1 tick@4000',
+    ['the health check did not pass within 4 s (if the program needs longer, raise --start-timeout): status 503'],
+  ],
 ])(
   'with health check mode "%s" and a 100 ms settle time, the trial inputs %s produce %j',
   (check, script, expected) => {

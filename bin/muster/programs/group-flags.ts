@@ -56,7 +56,7 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
     .option('--live <PATH>', 'apply changes below this path at once, without a rollout; may be repeated', collectPaths)
     .option(
       '--start-timeout <DURATION>',
-      'how long --check may take to pass after a change (default: 30s)',
+      'how long --check may take to pass; a slow starter gets up to 4 times as long (default: 30s)',
       parseDurationFlag,
     )
   addHealthOptions(command, '1s')

@@ -4,6 +4,7 @@ import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { pause } from '../../../src/platform/backoff.ts'
+import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { findServiceManager } from '../../../src/platform/supervisor/systemd-notify.ts'
 
 /** Added to each timeout, for the work that follows it. */
@@ -32,16 +33,17 @@ export async function notifySystemd(
     extend('STATUS=stopping the program', settings.unlistTimeoutMs, settings.lingerMs, settings.killTimeoutMs),
   )
   if (readyAgent === undefined) return
+  const limitMs = Math.min(supervisor.startLimitMs, TIMER_MS_MAX)
   let lateTimer: NodeJS.Timeout | undefined
   const onStart = (): void => {
-    extend('STATUS=waiting for the check to pass', settings.startTimeoutMs, settings.unlistTimeoutMs)
+    extend('STATUS=waiting for the check to pass', limitMs, settings.unlistTimeoutMs)
     clearTimeout(lateTimer)
     lateTimer = setTimeout(() => {
       log.warn(
         {},
         'the check has not passed in time, and systemd may end the start: if the program needs longer, raise --start-timeout',
       )
-    }, settings.startTimeoutMs).unref()
+    }, limitMs).unref()
   }
   supervisor.on('start', onStart)
   await supervisor.waitUntilListed()

@@ -111,7 +111,14 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
   }
 
   get vitals(): ProgramVitals {
-    return this.#isRecovering ? { uptimeMs: 0, check: 'pending' } : this.#lifecycle.vitals(performance.now())
+    return this.#isRecovering
+      ? { uptimeMs: 0, check: 'pending', hasPassed: false }
+      : this.#lifecycle.vitals(performance.now())
+  }
+
+  /** How long a new process may take to pass its check. */
+  get startLimitMs(): number {
+    return this.#lifecycle.startLimitMs
   }
 
   get startCount(): number {

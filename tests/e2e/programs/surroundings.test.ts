@@ -113,7 +113,7 @@ test("run extends systemd's timeouts for a start and a stop to its own", async (
   const taken: string[] = []
   const heard = () => taken.push(...take()) && taken.join('\n')
   const child = start(`env NOTIFY_SOCKET="$PWD/notify" ${line}`)
-  await expect.poll(heard).toMatch(/EXTEND_TIMEOUT_USEC=620000000\nREADY=1/)
+  await expect.poll(heard).toMatch(/EXTEND_TIMEOUT_USEC=2420000000\nREADY=1/)
   process.kill(child.pid, 'SIGTERM')
   await expect.poll(heard).toMatch(/READY=1.*EXTEND_TIMEOUT_USEC=3620000000$/s)
 })
