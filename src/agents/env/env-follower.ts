@@ -12,7 +12,7 @@ import type { PathWatcher } from '../feeds/follower.ts'
 import type { KeyConsumer, KeySource } from '../feeds/key-source.ts'
 import { RenderError } from '../render/errors.ts'
 import type { StateCache } from '../state-cache.ts'
-import { environmentOf, mergeEnvironments, type ProgramEnvironment } from './environment.ts'
+import { environmentOf, mergeEnvironments, namedKeys, type ProgramEnvironment } from './environment.ts'
 
 export interface EnvFollowerOptions {
   /** Variables from a later prefix override those from an earlier one. */
@@ -45,6 +45,8 @@ const TRIAL_MS = 3_000
 export class EnvFollower implements KeyConsumer {
   readonly #options: EnvFollowerOptions
   readonly lastGood: FallbackKeys
+  /** The key that each of the newest variables comes from. */
+  keysByVariable: ReadonlyMap<string, string> = new Map()
   #current: ProgramEnvironment | undefined
   #problem: string | undefined
   #checkNow: () => void = () => undefined
@@ -133,7 +135,11 @@ export class EnvFollower implements KeyConsumer {
       this.#checkPresence(prefix, missing, Object.keys(layer).length === 0)
       return layer
     })
-    return mergeEnvironments(layers)
+    const variables = mergeEnvironments(layers)
+    this.keysByVariable = new Map(
+      prefixes.flatMap((prefix, at) => namedKeys((snapshots[at] as Snapshot).values, { prefix, upcase })),
+    )
+    return variables
   }
 
   #checkPresence(prefix: string, isMissing: boolean, isEmpty: boolean): void {

@@ -35,14 +35,22 @@ export function variableName(key: string, { prefix, upcase }: EnvironmentRules):
   return /^[0-9]/.test(name) ? `_${name}` : name
 }
 
+/** The keys that become variables, each after the name of its variable. */
+export function namedKeys(
+  values: ReadonlyMap<string, string>,
+  rules: EnvironmentRules,
+): readonly (readonly [name: string, key: string])[] {
+  const keys = [...values.keys()].filter((key) => !isShapeKey(key)).sort(compareBytes)
+  return keys.map((key) => [variableName(key, rules), key])
+}
+
 /** Converts all keys. @throws RenderError if no process could have such an environment, or it would lack the value of a key. */
 export function environmentOf(values: ReadonlyMap<string, string>, rules: EnvironmentRules): ProgramEnvironment {
   if (values.get(shapeKey(rules.prefix)) === LACKS_HIDDEN_KEYS)
     throw environmentError(`${rules.prefix} has more names that begin with _ than one stream can follow`)
   const keysByName = new Map<string, string>()
   let bytes = 0
-  for (const key of [...values.keys()].filter((one) => !isShapeKey(one)).sort(compareBytes)) {
-    const name = variableName(key, rules)
+  for (const [name, key] of namedKeys(values, rules)) {
     const value = values.get(key) ?? ''
     const size = Buffer.byteLength(name) + Buffer.byteLength(value) + 2
     bytes += size

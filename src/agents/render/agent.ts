@@ -16,6 +16,7 @@ import type { StateCache } from '../state-cache.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import { FileGroup } from './file-group.ts'
 import { groupByReaders, readersOf } from './readers.ts'
+import { targetsChild } from './reload.ts'
 import type { TemplateResource } from './resource.ts'
 import { type FileCrash, type JobSettings, TemplateJob } from './template-job.ts'
 
@@ -63,6 +64,11 @@ export class RenderAgent implements KeyConsumer {
 
   get jobs(): readonly TemplateJob[] {
     return this.#jobs
+  }
+
+  /** The keys that have gone into the files of the child process. A file with a reload of its own is for another program. */
+  get keysOfChild(): ReadonlySet<string> {
+    return new Set(this.#jobs.flatMap(({ resource, keysRead }) => (targetsChild(resource.reload) ? keysRead : [])))
   }
 
   /** The resource files that could not be loaded. */

@@ -11,7 +11,7 @@ import { RenderError } from './errors.ts'
 import { type DocumentScope, documentFunction } from './functions/document.ts'
 import { ENCODE_FUNCTIONS } from './functions/encode.ts'
 import { DnsLookups, type HostEnvironment, hostFunctions } from './functions/host.ts'
-import { KeyView } from './functions/key-view.ts'
+import { KeyView, type ReadListener } from './functions/key-view.ts'
 import { keyFunctions } from './functions/keys.ts'
 import { LIST_FUNCTIONS } from './functions/lists.ts'
 import { TEXT_FUNCTIONS } from './functions/text.ts'
@@ -32,6 +32,7 @@ export interface RenderTextOptions extends HostEnvironment {
   readonly missingIsEmpty: boolean
   /** The keys that the template function `document` may use. */
   readonly scope?: DocumentScope
+  readonly onRead?: ReadListener
 }
 
 /** Parses a template that may call confd's functions. @param file The template's name in error messages. @throws TemplateSyntaxError */
@@ -49,6 +50,7 @@ export async function renderText(
   const lookups = new DnsLookups(settings.resolver)
   const view = new KeyView(
     [...values.keys()].some(isShapeKey) ? new Map([...values].filter(([key]) => !isShapeKey(key))) : values,
+    settings.onRead,
   )
   for (let round = 1; ; round += 1) {
     try {
@@ -76,7 +78,7 @@ function createFunctionTable(
 ): FunctionTable {
   const hostFns = hostFunctions(settings, lookups)
   const keyFns = keyFunctions(view, settings.missingIsEmpty)
-  const document = documentFunction(values, settings.scope, settings.missingIsEmpty)
+  const document = documentFunction(values, settings.scope, settings.missingIsEmpty, settings.onRead)
   return {
     get: (name) =>
       PURE_FUNCTIONS.get(name) ?? (name === 'document' ? document : (keyFns.get(name) ?? hostFns.get(name))),

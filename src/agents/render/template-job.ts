@@ -91,6 +91,8 @@ export class TemplateJob {
   readonly state: JobState
   /** The file does not reflect a known change yet, or a retry is due. */
   pending = false
+  /** The keys that the template read when it was last rendered, with their full paths. */
+  keysRead: readonly string[] = []
   readonly #settings: JobSettings
   #parsed: { readonly source: string; readonly template: ParsedTemplate } | undefined
   /** The keys of the last attempt, if that failed. */
@@ -181,7 +183,12 @@ export class TemplateJob {
     const expiring = snapshots.flatMap((one) => [...(one.expiring ?? [])])
     const scope = { followed, expiring: () => new Set(expiring.map((key) => withoutPrefix(key, resource.prefix))) }
     const nowMs = this.#clockFor(snapshots)
-    const text = await renderText(template, values, { ...this.#settings.host, missingIsEmpty, scope, nowMs })
+    const read = new Set<string>()
+    const onRead = (key: string): void => void read.add(key)
+    const text = await renderText(template, values, { ...this.#settings.host, missingIsEmpty, scope, nowMs, onRead })
+    this.keysRead = snapshots.flatMap((one) =>
+      [...one.values.keys()].filter((key) => read.has(withoutPrefix(key, resource.prefix))),
+    )
     this.state.renders += 1
     return text
   }

@@ -17,6 +17,7 @@ import type { RolloutGroup } from '../rollout/group.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import type { FileRollback } from './file-rollback.ts'
+import { type Delivery, hasChangeOutsideFiles } from './variable-changes.ts'
 
 export type VariableSettings = Pick<EnvFollowerOptions, 'prefixes' | 'optionalPrefixes' | 'upcase' | 'wait' | 'splayMs'>
 
@@ -53,8 +54,8 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
   #rollback: FileRollback | undefined
   #areFilesReady = false
   #variables: ProgramEnvironment | undefined
-  /** The variables of the last version that reached the program. Undefined until the program has started. */
-  #delivered: ProgramEnvironment | undefined
+  /** The last version that reached the program. Undefined until the program has started. */
+  #delivered: Delivery | undefined
   /** The signals or the restart that changed files still require. */
   readonly #pendingActions = new Set<NodeJS.Signals | 'restart'>()
   #isSwitching = false
@@ -142,15 +143,19 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
 
   /** @throws Error if we lack permission to signal the program. */
   async #deliver(): Promise<void> {
-    const { supervisor, environmentOf, variableSignal, fileSignal, log } = this.#options
+    const { supervisor, environmentOf, variableSignal, log } = this.#options
     const before = this.#delivered
+    const delivery: Delivery = {
+      variables: this.#variables ?? {},
+      keysByVariable: this.#env?.keysByVariable ?? new Map(),
+      keysInFiles: this.#files?.keysOfChild ?? new Set(),
+    }
     const actions = new Set(this.#pendingActions)
-    // After a reload of its files, the program keeps its variables until its next start.
-    if (!isDeepStrictEqual(this.#variables, before) && (fileSignal === undefined || actions.size === 0))
-      actions.add((before && variableSignal) ?? 'restart')
+    if (before === undefined) actions.add('restart')
+    else if (this.#needsVariables(before, delivery)) actions.add(variableSignal ?? 'restart')
     this.#pendingActions.clear()
-    this.#delivered = this.#variables
-    supervisor.env = environmentOf(this.#variables ?? {})
+    this.#delivered = delivery
+    supervisor.env = environmentOf(delivery.variables)
     try {
       if (actions.has('restart')) {
         if (supervisor.isRunning) log.info({}, 'restarting the program')
@@ -163,5 +168,11 @@ export class ProgramConfiguration implements RolloutGate, KeyConsumer {
       this.#delivered = before
       throw error
     }
+  }
+
+  /** Whether the program would miss a part of the change if it kept its variables. A rollout would then confirm values that never ran. */
+  #needsVariables(before: Delivery, after: Delivery): boolean {
+    const isReloading = this.#options.fileSignal !== undefined && this.#pendingActions.size > 0
+    return isReloading ? hasChangeOutsideFiles(before, after) : !isDeepStrictEqual(before.variables, after.variables)
   }
 }

@@ -105,6 +105,19 @@ test('--reload-signal is sent when a file changes, but a key that no template us
   await rig.saw(copy, 'start one one unlisted, HUP two, TERM unlisted, start two two unlisted')
 })
 
+test('with --reload-signal, a change of a file and of another variable is tried with a restart, and refused', async () => {
+  const rig = await startRunRig(cluster(), 'mixed')
+  await rig.set('info', 'level')
+  const folder = await confd('/config/mixed', '{{getv "/level"}}')
+  const copy = await rig.copy(`--confdir ${folder} --reload-signal HUP`, `env FILE=${folder}/out ${WITNESS}`)
+  await rig.rollout(/done.* 1 of 1/)
+  await rig.passing(1)
+  await rig.run(`echo '{"level": "debug", "value": "fatal"}' >mixed.json`)
+  await rig.run('muster apply mixed.json --prefix /config/mixed --yes')
+  await rig.saw(copy, 'start one info unlisted, TERM unlisted, start fatal debug unlisted, start one info unlisted')
+  await rig.rollout(/refused/)
+})
+
 test('with the store down, a program keeps running, can restart from the cache, and registers once the store is back', async () => {
   const own = await startCluster({ members: 1 })
   const rig = await startRunRig(own, 'away')

@@ -12,7 +12,7 @@ import type { TemplateFunction } from '../template/functions.ts'
 import { detachString } from '../template/text-builder.ts'
 import { Numeral, OrderedMap, type Value } from '../template/values.ts'
 import { cleanPath } from './glob.ts'
-import { KeyView } from './key-view.ts'
+import { KeyView, type ReadListener } from './key-view.ts'
 
 export interface DocumentScope {
   /** The `keys` of the resource. Shapes are available at and above these paths. */
@@ -46,11 +46,12 @@ export function documentFunction(
   values: ReadonlyMap<string, string>,
   scope: DocumentScope | undefined,
   missingIsEmpty: boolean,
+  onRead?: ReadListener,
 ): TemplateFunction {
   const cache = new Map<string, Value>()
   let index: DocumentIndex | undefined
   const buildDocument = (path: string, budget: RenderBudget): Value => {
-    index ??= buildIndex(values, scope?.expiring(), budget)
+    index ??= buildIndex(values, scope?.expiring(), budget, onRead)
     const { shapes, shapeNodes } = index
     const keys = index.keys.subtreeAt(path, budget)
     budget.spend(scope?.followed.length ?? 0)
@@ -94,6 +95,7 @@ function buildIndex(
   values: ReadonlyMap<string, string>,
   expiring: ReadonlySet<string> | undefined,
   budget: RenderBudget,
+  onRead: ReadListener | undefined,
 ): DocumentIndex {
   const keys = new Map<string, string | undefined>()
   const shapes = new Map<string, DocumentNode>()
@@ -113,7 +115,7 @@ function buildIndex(
       if (isCollection(node) && !values.has(key)) keys.set(key, undefined)
     }
   }
-  return { keys: new KeyView(keys), shapes: new KeyView(shapes), shapeNodes }
+  return { keys: new KeyView(keys, onRead), shapes: new KeyView(shapes), shapeNodes }
 }
 
 function valueFrom(node: DocumentNode): Value {

@@ -5,16 +5,22 @@ import { compareBytes, sortTexts } from '../template/values.ts'
 /** The cost of the binary search. */
 const SEARCH_STEPS = 10
 
+/** Called with each key that exists and is looked up. A key that is only listed does not count. */
+export type ReadListener = (key: string) => void
+
 export class KeyView<T = string> {
   readonly #values: ReadonlyMap<string, T>
+  readonly #onRead: ReadListener | undefined
   #sorted: readonly string[] | undefined
 
   /** @param values By key. Each key has a leading `/`, and has the resource's prefix removed. */
-  constructor(values: ReadonlyMap<string, T>) {
+  constructor(values: ReadonlyMap<string, T>, onRead?: ReadListener) {
     this.#values = values
+    this.#onRead = onRead
   }
 
   get(key: string): T | undefined {
+    if (this.#values.has(key)) this.#onRead?.(key)
     return this.#values.get(key)
   }
 
@@ -39,7 +45,7 @@ export class KeyView<T = string> {
   subtreeAt(path: string, budget: RenderBudget): Map<string, T> {
     const below = this.startingWith(path === '/' ? path : `${path}/`, budget)
     const found = new Map<string, T>()
-    for (const key of this.#values.has(path) ? [path, ...below] : below) found.set(key, this.#values.get(key) as T)
+    for (const key of this.#values.has(path) ? [path, ...below] : below) found.set(key, this.get(key) as T)
     return found
   }
 }
