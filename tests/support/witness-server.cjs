@@ -21,8 +21,7 @@ for (const signal of ['TERM', 'INT']) {
 void listing().then((state) => {
   console.log(`start ${VALUE}${file()} ${state}`)
   if (VALUE === 'fatal') process.exit(3)
-  createServer(({ url }, response) => (url === '/crash' ? process.exit(7) : response.end())).listen(
-    MUSTER_SERVICE_PORT ?? 0,
-    '127.0.0.1',
-  )
+  createServer(({ url }, response) =>
+    url === '/crash' ? process.exit(7) : VALUE === 'hangs' || response.end(),
+  ).listen(MUSTER_SERVICE_PORT ?? 0, '127.0.0.1')
 })

@@ -52,6 +52,7 @@ It needs the rights of "muster service add NAME". Without --port, the program is
 The address is listed once the check passes. To stop or restart COMMAND, muster removes the address, waits for --linger,
 sends --kill-signal once, and waits for the exit.
 CHECK is ${listCheckForms()}. With a TCP port, the default is tcp.
+Without --check, a program that has answered HTTP must also answer it after a change.
 
 Signals: TERM and INT stop the program, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.
 Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started.

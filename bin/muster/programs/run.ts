@@ -76,7 +76,9 @@ async function pipelineOf(name: string, argv: readonly string[], flags: RunFlags
     flags.port === undefined
       ? undefined
       : resolveService(serviceOptionsOf(name, flags, portCheckOf(flags)), settings.ttl, flags.hostname)
-  const check = service === undefined ? healthCheckOf(flags) : service.check && { ...service.check }
+  // Without a group, nothing would roll back a change that fails the stricter check.
+  const learnsHttp = flags.check === undefined && groupName !== undefined
+  const check = service === undefined ? healthCheckOf(flags) : service.check && { ...service.check, learnsHttp }
   const group =
     groupName === undefined
       ? undefined

@@ -6,6 +6,7 @@ import { EventEmitter } from 'node:events'
 import process from 'node:process'
 import { Lifecycle } from '../../lifecycle/lifecycle.ts'
 import {
+  type HealthResult,
   type LifecycleInput,
   type LifecycleOutput,
   type LifecycleSettings,
@@ -21,6 +22,7 @@ import type { HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
 import type { CheckResult } from '../register/checks/result.ts'
 import { Semaphore } from '../register/semaphore.ts'
+import { PortProbe } from './port-probe.ts'
 import { Program, type ProgramOptions, report } from './program.ts'
 
 const DEFAULTS: LifecycleSettings = {
@@ -61,6 +63,7 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
   readonly settings: LifecycleSettings
   readonly #options: SupervisorOptions
   readonly #lifecycle: Lifecycle
+  readonly #portProbe: PortProbe | undefined
   readonly #ended = Promise.withResolvers<number>()
   readonly #shutdown = new AbortController()
   /** Each is called after every step. */
@@ -80,6 +83,7 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
     this.#options = options
     this.settings = { ...DEFAULTS, ...options.settings }
     this.#lifecycle = new Lifecycle(this.settings)
+    this.#portProbe = options.check?.learnsHttp === true ? new PortProbe(options.check.timeoutMs) : undefined
   }
 
   /** Resolves to the program's exit status, once it has exited permanently and is deregistered. */
@@ -234,8 +238,10 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
       case 'start checks':
         return void this.#startChecks(output.id)
       case 'check now':
+        this.#portProbe?.requireAnswer()
         return void this.#checker?.checkNow()
       case 'stop checks':
+        this.#portProbe?.stopLearning()
         return void this.#checker?.close()
       case 'trialEnded':
         return void this.#onTrialResult?.(output.failure)
@@ -290,8 +296,9 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
     const logOutput = ({ reason, output }: CheckResult): void => {
       if (output) log?.info({ reason, output }, 'the check does not pass')
     }
-    this.#checker =
-      check && new Checker(check, new Semaphore(1), logOutput, (health) => this.#step({ kind: 'checked', id, health }))
+    const onEach = (health: HealthResult): void => this.#step({ kind: 'checked', id, health })
+    this.#portProbe?.requireAnswer()
+    this.#checker = check && new Checker(check, new Semaphore(1), logOutput, onEach, this.#portProbe?.probe)
   }
 
   #until(predicate: () => boolean): Promise<void> {

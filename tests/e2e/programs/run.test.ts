@@ -118,6 +118,22 @@ test('with --reload-signal, a change of a file and of another variable is tried 
   await rig.rollout(/refused/)
 })
 
+test.each([
+  ['default', '--start-timeout 1s', /refused: .*--start-timeout/],
+  ['tcp', '--check tcp', /done.* 1 of 1/],
+])(
+  'an open port that no longer answers HTTP stops a rollout only without --check: %s',
+  async (name, check, outcome) => {
+    const rig = await startRunRig(cluster(), `check-${name}`)
+    const copy = await rig.copy(check)
+    await rig.passing(1)
+    await rig.rollout(/done.* 1 of 1/)
+    await rig.set('hangs')
+    await copy.untilOutput(/refusing the new version|the new version works/)
+    await rig.rollout(outcome)
+  },
+)
+
 test('with the store down, a program keeps running, can restart from the cache, and registers once the store is back', async () => {
   const own = await startCluster({ members: 1 })
   const rig = await startRunRig(own, 'away')

@@ -21,6 +21,8 @@ export interface HealthCheck {
   readonly initialStatus: 'passing' | 'critical'
   /** An instance that stays critical this long is deregistered, and its record is removed. Undefined means never. */
   readonly deregisterAfterMs: number | undefined
+  /** For a supervisor's TCP check: a program that has answered HTTP must answer again after a change. */
+  readonly learnsHttp?: boolean
 }
 
 /** A check as users write it. It has exactly one of the fields of `KindOptions`. */

@@ -26,6 +26,7 @@ export class Checker {
   readonly #tally: RiseFallCounter
   readonly #onChange: ((result: CheckResult) => void) | undefined
   readonly #onEach: ((health: HealthResult) => void) | undefined
+  readonly #probe: typeof probe
   readonly #shutdown = new AbortController()
   readonly #sleeper = new Sleeper()
   readonly #running: Promise<void>
@@ -38,13 +39,16 @@ export class Checker {
   /**
    * @param onChange Called with the result that changed the status, or with a new diagnosis while not passing. Never called after `close`.
    * @param onEach Called after every probe, with the reason last passed to `onChange`. It never gets the probe's output.
+   * @param probeOnce Replaces the usual probe for the check's kind.
    */
   constructor(
     check: HealthCheck,
     gate: Semaphore,
     onChange?: (result: CheckResult) => void,
     onEach?: (health: HealthResult) => void,
+    probeOnce = probe,
   ) {
+    this.#probe = probeOnce
     this.#onEach = onEach
     this.#check = check
     this.#gate = gate
@@ -122,7 +126,7 @@ export class Checker {
     // The checker may have been closed while it waited for the semaphore.
     if (this.#shutdown.signal.aborted) end()
     try {
-      return await probe(target, abortController.signal)
+      return await this.#probe(target, abortController.signal)
     } finally {
       clearTimeout(timer)
       this.#shutdown.signal.removeEventListener('abort', end)
