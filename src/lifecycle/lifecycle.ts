@@ -241,7 +241,7 @@ export class Lifecycle {
     if (nowMs < this.#dueMs) return []
     this.#dueMs = NEVER
     if (this.#phase === 'abandoned') this.#recordExit(STATUS_ABANDONED, false)
-    return this.#phase === 'stopping' ? [{ kind: 'signal', signal: 'SIGKILL' }] : []
+    return this.#phase === 'stopping' ? [{ kind: 'signal', signal: 'SIGKILL', isOverdue: true }] : []
   }
 
   #endIfDue(): readonly LifecycleOutput[] {

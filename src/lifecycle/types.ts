@@ -86,7 +86,8 @@ export type ListingState =
 
 export type LifecycleOutput =
   | { readonly kind: 'start' }
-  | { readonly kind: 'signal'; readonly signal: NodeJS.Signals }
+  /** `isOverdue`: the program is killed because `killTimeoutMs` has passed. */
+  | { readonly kind: 'signal'; readonly signal: NodeJS.Signals; readonly isOverdue?: true }
   | (ListingState & { readonly id: number })
   /** Discard earlier results, and report each new result with this id. */
   | { readonly kind: 'start checks'; readonly id: number }

@@ -46,7 +46,7 @@ export interface SupervisorOptions {
   readonly program?: ProgramOptions | undefined
   readonly settings?: Partial<LifecycleSettings>
   readonly check?: HealthCheck | undefined
-  /** Receives the output of a failed check. */
+  /** Receives the output of a failed check, and a warning if the program has to be killed. */
   readonly log?: AgentLog
   /** Publishes the program's state in service discovery. */
   readonly listing?: ServiceListing | undefined
@@ -230,6 +230,7 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
       case 'start':
         return void this.#launch()
       case 'signal':
+        if (output.isOverdue === true) this.#logKill()
         return this.#signal(output.signal)
       case 'list':
       case 'unlist':
@@ -280,6 +281,14 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
       else this.#signalError = error as Error
       return { kind: 'signal refused' }
     }
+  }
+
+  #logKill(): void {
+    const seconds = this.settings.killTimeoutMs / 1000
+    this.#options.log?.warn(
+      {},
+      `killing the program, which has not exited ${seconds} s after its stop signal: if it needs longer, raise --kill-timeout`,
+    )
   }
 
   #publish(state: ListingState & { readonly id: number }): LifecycleInput | undefined {

@@ -1,9 +1,10 @@
 /** Tests that only one process of a supervised program runs at a time, however often a restart is requested. */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 test('concurrent restart requests restart the program once, and only one process runs at a time', async () => {
@@ -46,6 +47,21 @@ test('if the program cannot be signalled, every reload and restart fails, and st
   process.kill(pid, 'SIGUSR1')
   await ended
   expect(await command.done).toBe(128 + 10)
+})
+
+test.each([
+  ['ignores its stop signal is killed with one warning', 'trap "" TERM', 100, 128 + 9, 1],
+  ['is stopped by its signal causes no warning', ':', NEVER_MS, 128 + 15, 0],
+])('a program that %s', async (_, prelude, killTimeoutMs, status, warnings) => {
+  const file = join(await scratchDir(), 'ready')
+  const warn = vi.fn()
+  const argv = ['sh', '-c', `${prelude}; echo yes >"$0"; exec sleep 600`, file]
+  const command = new Supervisor({ program: { argv }, settings: { killTimeoutMs }, log: { warn } })
+  onTestFinished(() => command.stop())
+  await command.start()
+  await eventually('its start', () => existsSync(file))
+  expect(await command.stop()).toBe(status)
+  expect(warn.mock.calls).toEqual(Array(warnings).fill([{}, expect.stringMatching(/0\.1 s .*--kill-timeout/)]))
 })
 
 function isAlive(pid: number): boolean {
