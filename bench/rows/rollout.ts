@@ -73,7 +73,7 @@ async function measureCost(cluster: BenchCluster, count: number): Promise<{ cpu:
   const group = `copies${count}`
   const prefix = `/${group}`
   let refreshes = 0
-  const consumer = { problem: undefined, lastGood: { setTrusted: noop }, refresh: async () => void refreshes++ }
+  const consumer = { problem: undefined, fallback: { setTrusted: noop }, refresh: async () => void refreshes++ }
   const signal = AbortSignal.timeout(WAIT_MS_MAX)
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))

@@ -4,7 +4,7 @@
  * A participant ("copy" in messages) is one instance in a rollout group. A cohort is the participants of a group that follow the same
  * paths.
  */
-import { failureIn } from '../rollout/decide.ts'
+import { failureIn } from '../rollout/failure.ts'
 import { type Cohort, cohortsInListing, groupOf, ROLLOUTS_DIR } from '../rollout/records.ts'
 import { NONE_HEALTHY, progressText, type RolloutStatus, statusesOf } from '../rollout/status.ts'
 import type { ApiReader } from './api-reader.ts'

@@ -70,6 +70,11 @@ export class Lifecycle {
     return this.#stopRequest !== undefined
   }
 
+  /** Why the program has failed for good. */
+  get crash(): string | undefined {
+    return this.#stopRequest?.crash
+  }
+
   get isInReloadGracePeriod(): boolean {
     return this.#phase === 'running' && this.#dueMs !== NEVER
   }

@@ -1,44 +1,64 @@
-/**
- * Computes how many participants (agents) of a rollout may be taken out of traffic at once. A participant's report has `trying` set while
- * it is being updated.
- */
-import type { ParticipantReport } from './records.ts'
+/** Computes how many participants of a rollout group may be taken out of traffic at once. */
+import type { Cohort, ParticipantReport } from './records.ts'
 
-/** Participants under `muster env` and `muster render` report no `traffic`. They count as serving while they are healthy. */
-export function isServing({ traffic, unhealthy, trying }: ParticipantReport): boolean {
-  return traffic?.isServing !== false && unhealthy === undefined && trying === undefined
+export const DOWNTIME_WARNING = 'there is only one copy, so there will be a gap while it restarts'
+
+export type Candidate = readonly [id: string, report: ParticipantReport]
+
+export interface Capacity {
+  /** The participants that have started, and have answered the last roll call. */
+  readonly present: readonly ParticipantReport[]
+  /** The size of the group, including participants that have just left. */
+  readonly size: number
+  readonly serving: number
+  /** How many must keep serving. The highest `--min-healthy` applies. A group of one must be updated at some point, so its minimum is 0. */
+  readonly minimum: number
 }
 
-/**
- * The number of participants that must keep serving. The highest `--min-healthy` applies. A single participant must be updated at some
- * point, so its minimum is 0.
- */
-export function minServing(participants: readonly ParticipantReport[]): number {
-  if (participants.length === 1) return 0
-  return participants.reduce((highest, { traffic }) => {
+/** The report of a killed participant remains until its TTL expires, so only a roll call shows that it is alive. */
+export function isPresent({ state }: Cohort, { heard = state?.rollCall }: ParticipantReport): boolean {
+  return heard === state?.rollCall
+}
+
+/** Participants under `muster env` and `muster render` report no `traffic`. They get traffic while they are healthy. */
+export function getsTraffic({ traffic, unhealthy }: ParticipantReport): boolean {
+  return traffic?.isServing ?? unhealthy === undefined
+}
+
+export function startedParticipants({ reports }: Cohort): readonly Candidate[] {
+  return [...reports].filter(([, { runs }]) => runs !== undefined)
+}
+
+export function capacityOf(cohorts: readonly Cohort[], counts = isPresent): Capacity {
+  const members = cohorts.flatMap((cohort) =>
+    startedParticipants(cohort)
+      .filter(([, report]) => counts(cohort, report))
+      .map(([id, report]) => ({ report, isChosen: cohort.slots.get(id)?.phase === 'offered' })),
+  )
+  const present = members.map(({ report }) => report)
+  const size = Math.max(present.length, ...cohorts.map((cohort) => cohort.size))
+  const minimum = present.reduce((highest, { traffic }) => {
     const min = Number(traffic?.minHealthy) || 0
-    return Math.max(highest, min > 0 && min < 1 ? Math.max(1, Math.floor(min * participants.length)) : min)
+    return Math.max(highest, min > 0 && min < 1 ? Math.max(1, Math.floor(min * size)) : min)
   }, 0)
+  const serving = members.filter(({ report, isChosen }) => !isChosen && isDependable(report)).length
+  return { present, size, serving, minimum: size === 1 ? 0 : minimum }
 }
 
-/**
- * Returns the waiting participants that may all be updated at once. Participants that serve no traffic come first, because updating them
- * costs no capacity.
- */
-export function safeToUpdate<Id>(
-  waiting: readonly (readonly [Id, ParticipantReport])[],
-  participants: readonly ParticipantReport[],
-): readonly (readonly [Id, ParticipantReport])[] {
-  const spare = Math.max(0, participants.filter(isServing).length - minServing(participants))
+/** Returns the candidates that may all be stopped at once. Those without traffic come first, because they cost no capacity. */
+export function safeToUpdate(candidates: readonly Candidate[], { serving, minimum }: Capacity): readonly Candidate[] {
+  const spare = minimum === 0 ? candidates.length : Math.max(0, serving - minimum)
   return [
-    ...waiting.filter(([, one]) => !isServing(one)),
-    ...waiting.filter(([, one]) => isServing(one)).slice(0, spare),
+    ...candidates.filter(([, one]) => !getsTraffic(one)),
+    ...candidates.filter(([, one]) => getsTraffic(one)).slice(0, spare),
   ]
 }
 
 /** Whether an update leaves the service without any running instance for a moment. */
-export function causesDowntime(participants: readonly ParticipantReport[]): boolean {
-  return participants.length === 1 && participants[0]?.traffic?.restarts === true
+export function causesDowntime({ size, present }: Capacity): boolean {
+  return size === 1 && present[0]?.traffic?.restarts === true
 }
 
-export const DOWNTIME_WARNING = 'there is only one copy, so there will be a gap while it restarts'
+function isDependable(report: ParticipantReport): boolean {
+  return getsTraffic(report) && (report.unhealthy ?? report.trying ?? report.isProtected) === undefined
+}

@@ -6,13 +6,18 @@
  */
 import { isWithin, mapTree } from '../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'
-import type { RejectedVersion } from './decide.ts'
-import type { RolloutState } from './records.ts'
+import { type RejectedVersion, rejectedVersionOf } from './failure.ts'
+import type { Cohort, RolloutState, Version } from './records.ts'
 import { type KeyValuePairs, mapPairs, type VersionSettings } from './settings.ts'
 
 /** The paths that a cohort follows. */
 export interface CohortScope extends Pick<RolloutState, 'paths' | 'live'> {
   readonly directory: string
+}
+
+export interface LoadedCohort extends Cohort {
+  /** By id. A version is missing if it was too large to store, or if the cohort has moved on since its state was read. */
+  readonly versions: ReadonlyMap<string, VersionSettings | undefined>
 }
 
 /** The last good version of one cohort, and the version that it has refused, if any. */
@@ -25,6 +30,25 @@ export interface CohortResult extends CohortScope {
 
 /** Keys with their new values. An undefined value means that the key was removed. */
 export type KeyChanges = readonly (readonly [key: string, value: string | undefined])[]
+
+export function resultsOf(cohorts: readonly LoadedCohort[]): readonly CohortResult[] {
+  return cohorts.flatMap((cohort) => {
+    const { directory, state, stateIndex, versions } = cohort
+    const good = state && versions.get(state.good.id)
+    if (state === undefined || good === undefined) return []
+    const refusal = rejectedVersionOf(cohort)
+    const settings = refusal && versions.get(refusal.version.id)
+    // An index above the state's own index comes from another cluster.
+    const index = state.good.index > stateIndex ? 0 : state.good.index
+    return { ...state, directory, good, index, refused: refusal && settings && { refusal, settings } }
+  })
+}
+
+/** The changes of a version relative to the cohort's last good version. */
+export function changesOf({ state, versions }: LoadedCohort, { id }: Version): KeyChanges {
+  const [before, after] = [state && versions.get(state.good.id), versions.get(id)]
+  return before && after ? changesBetween(before, after) : []
+}
 
 /** For each key, the latest value that any cohort has confirmed. Keys that no cohort has followed are taken from `base`. */
 export function lastGoodSettings(

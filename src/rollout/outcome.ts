@@ -4,7 +4,7 @@
  * A cohort consists of the participants (agents) of a group that follow the same paths. In a failure, the stored field `copy` names the
  * participant.
  */
-import { failureIn, type RejectedVersion, rejectedVersionOf } from './decide.ts'
+import { failureIn, type RejectedVersion, rejectedVersionOf } from './failure.ts'
 import { isHealthy, isUnhealthy } from './queue.ts'
 import { type Cohort, isConfirmed, type RolloutFailure, SEEN_SENTINEL } from './records.ts'
 import { NONE_HEALTHY, statusOf } from './status.ts'

@@ -11,18 +11,11 @@
 import { isWithin } from '../document/node.ts'
 import { isShapeKey } from '../document/shape.ts'
 import { changesBetween, changesOverlap } from './confirmed-values.ts'
-import {
-  beginRound,
-  failureIn,
-  ifStateUnchanged,
-  type RolloutTxn,
-  type RolloutWrite,
-  rejectedVersionOf,
-  versionsOf,
-} from './decide.ts'
+import { failureIn, rejectedVersionOf, versionsOf } from './failure.ts'
 import { hasReadUpTo } from './outcome.ts'
-import { type Cohort, cohortKeysOf, REPORT_TTL_SECONDS, type RolloutFailure, type Version } from './records.ts'
+import { type Cohort, cohortKeysOf, phaseOf, REPORT_TTL_SECONDS, type RolloutFailure, type Version } from './records.ts'
 import { loadSettings, mapPairs, settingsToWrites, type VersionSettings } from './settings.ts'
+import { beginRound, ifStateUnchanged, put, type RolloutTxn, type RolloutWrite } from './writes.ts'
 
 export interface PurgedKey {
   readonly key: string
@@ -73,13 +66,9 @@ export function purgeCohort(
     one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && withNewId(one.version) }
   const clearsRefusal = refusedChanges.some(([key, value]) => isWithin(purged.key, key) && currentValue(key) !== value)
   const next = { ...state, good: withNewId(state.good), target: withNewId(state.target) }
-  const { conditions, changes } = beginRound(
-    cohort,
-    next,
-    clearsRefusal
-      ? {}
-      : { failure: redactFailure(failure), earlier: redactFailure(state.earlier), isAccepted: state.isAccepted },
-  )
+  const stop = { failure: redactFailure(failure), earlier: redactFailure(state.earlier) }
+  const phase = phaseOf(next, clearsRefusal ? {} : { ...stop, isAccepted: state.phase === 'accepted' })
+  const { conditions, changes } = beginRound(cohort, next, phase)
   const saves = [...versions.values()].flatMap(({ old, clean }) =>
     old.id === clean.id ? [] : settingsToWrites(directory, clean),
   )
@@ -106,10 +95,5 @@ function withoutOldValues(
 function withoutRefusals({ directory, reports }: Cohort): readonly RolloutWrite[] {
   return [...reports]
     .filter(([, { refused }]) => refused !== undefined)
-    .map(([id, report]) => ({
-      action: 'set',
-      key: cohortKeysOf(directory).report(id),
-      value: JSON.stringify({ ...report, refused: undefined }),
-      ttl: REPORT_TTL_SECONDS,
-    }))
+    .map(([id, one]) => put(cohortKeysOf(directory).report(id), { ...one, refused: undefined }, REPORT_TTL_SECONDS))
 }

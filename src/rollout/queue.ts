@@ -1,29 +1,23 @@
 /**
- * Chooses the participants (agents) of a rollout to update next, starting with the canary. A cohort consists of the participants that
- * follow the same paths.
+ * Chooses the participants of a cohort to update next, starting with the canary.
  *
  * Only a participant that worked before can show that a change is bad, so unhealthy participants neither become the canary nor delay the
  * others.
  */
-import { safeToUpdate } from './capacity.ts'
-import { type Cohort, isConfirmed, type ParticipantReport, type RolloutState } from './records.ts'
-
-type Candidate = readonly [id: string, report: ParticipantReport]
+import { type Candidate, type Capacity, capacityOf, isPresent, safeToUpdate, startedParticipants } from './capacity.ts'
+import { failureIn } from './failure.ts'
+import { type Cohort, isConfirmed, isRoundActive, type ParticipantReport, type RolloutState } from './records.ts'
 
 export interface UpdateQueue {
-  /** All participants of the group that have started. */
-  readonly participants: readonly ParticipantReport[]
-  /** The cohort's participants that may get an update slot now, in order. Until the canary has passed, the first of them is the canary. */
+  readonly capacity: Capacity
+  /** The participants that may get an update slot now, in order. Until the canary has passed, the first of them is the canary. */
   readonly next: readonly Candidate[]
   /** The target works on at least one participant, or an operator has accepted it. */
   readonly hasCanaryPassed: boolean
   /** The target works on all healthy participants. */
   readonly isComplete: boolean
-  /**
-   * The target contains a refused change, and has not passed any trial since. Of the healthy participants, only the one that refused it
-   * (stored as `judge`) may try it.
-   */
-  readonly hasRefusedChange: boolean
+  /** A participant is left that may try the target, now or later. */
+  readonly hasCandidate: boolean
   /** No program of the cohort works. */
   readonly isAllDown: boolean
   /** Healthy participants are waiting, but none can be taken out of traffic. */
@@ -31,63 +25,74 @@ export interface UpdateQueue {
   readonly hasStartingParticipant: boolean
 }
 
-export function isUnhealthy({ unhealthy, problem }: ParticipantReport): boolean {
+export function isUnhealthy({ unhealthy, problem }: Partial<ParticipantReport>): boolean {
   return unhealthy !== undefined || problem !== undefined
 }
 
-export function isHealthy(report: ParticipantReport): boolean {
+export function isHealthy(report: Partial<ParticipantReport>): boolean {
   return report.runs !== undefined && report.isStarting !== true && !isUnhealthy(report)
 }
 
 export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Cohort[]): UpdateQueue {
-  const { target, earlier, isAccepted = false } = state
-  const cohortParticipants = startedParticipants(cohort)
-  const participants = [cohort, ...others].flatMap(startedParticipants).map(([, report]) => report)
-  const waiting = cohortParticipants.filter(([, { runs }]) => runs !== target.id)
-  // `hasMissed`: a slot was offered to a dead participant. If participants keep dying, the one that reported last is the most likely to be
-  // alive.
-  if (state.hasMissed === true) waiting.reverse()
-  else waiting.sort(([, a], [, b]) => byName(a, b))
-  const hasRefusedChange =
-    earlier !== undefined && [...cohort.slots.values()].every(({ passed }) => passed === undefined)
-  const isAllDown = areAllDown(cohortParticipants.map(([, report]) => report))
-  const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!hasRefusedChange || id === earlier?.judge))
+  const { target, phase } = state
+  const cohorts = [cohort, ...others]
+  const capacity = capacityOf(cohorts)
+  const started = startedParticipants(cohort)
+  const waiting = started.filter(([, { runs }]) => runs !== target.id).sort(([, a], [, b]) => byName(a, b))
+  const isAllDown = areAllDown(started.map(([, report]) => report))
+  // Of the healthy participants, only the one that refused a change may be the first to try it again.
+  const isSuspect = phase === 'retest' && [...cohort.slots.values()].every((slot) => slot.phase !== 'passed')
+  const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!isSuspect || id === state.earlier.judge))
   const unhealthy = waiting.filter(
     ([, report]) =>
-      isUnhealthy(report) && (isConfirmed(state) || report.abstains !== target.id) && (!hasRefusedChange || isAllDown),
+      isUnhealthy(report) && (isConfirmed(state) || report.abstains !== target.id) && (!isSuspect || isAllDown),
   )
-  const hasSpareCapacity = safeToUpdate(healthy, participants).length > 0
-  // Unhealthy participants try a change only when no healthy one can, in case the change is their fix.
-  const eligible = isConfirmed(state) ? [...unhealthy, ...healthy] : hasSpareCapacity ? healthy : unhealthy
+  const isShort = healthy.length > 0 && safeToUpdate(healthy, capacity).length === 0
+  // A trial during an outage would prove nothing. Unhealthy participants try a change only when no healthy one can, in case it is their fix.
+  const witnesses = isShort || state.outage === 'proven' ? [] : healthy
+  const eligible = isConfirmed(state) || witnesses.length === 0 ? [...unhealthy, ...witnesses] : witnesses
+  const isReady = ([, report]: Candidate): boolean => isPresent(cohort, report) && report.isProtected !== true
+  const isAccepted = phase === 'accepted'
   const hasCanaryPassed =
-    isAccepted ||
-    (!hasRefusedChange && cohortParticipants.some(([, report]) => report.runs === target.id && isHealthy(report)))
-  // In a crash loop, most participants that have reported a failure are dead by now.
-  const starting = waiting.filter(
-    ([, one]) => one.isStarting === true && !isUnhealthy(one) && one.abstains !== target.id,
-  )
+    isAccepted || (!isSuspect && started.some(([, one]) => one.runs === target.id && isHealthy(one)))
   return {
-    participants,
-    next: isAccepted
-      ? waiting
-      : [...(isAllDown && state.hasMissed ? starting : []), ...safeToUpdate(eligible, participants)],
+    capacity,
+    next: isAccepted ? waiting.filter(isReady) : safeToUpdate(eligible.filter(isReady), capacity),
     hasCanaryPassed,
     isComplete: hasCanaryPassed && healthy.length === 0,
-    hasRefusedChange,
+    hasCandidate: !isSuspect || healthy.length + unhealthy.length > 0,
     isAllDown,
-    lacksCapacity: !isAccepted && healthy.length > 0 && !hasSpareCapacity,
+    // While a roll call is being answered, the capacity only seems to be low.
+    lacksCapacity:
+      isShort &&
+      !isAccepted &&
+      safeToUpdate(
+        healthy,
+        capacityOf(cohorts, () => true),
+      ).length === 0,
     hasStartingParticipant: waiting.some(([, { isStarting }]) => isStarting),
   }
 }
 
-/** Counts the participants that are being updated, are rolling back, or are about to stop the round. */
+/**
+ * Counts the participants that are being updated, are rolling back, or are about to stop the round. So does one that has passed its trial
+ * and then misses a roll call: the version may have killed it, which shows only when its report expires.
+ */
 export function busyCount({ state, reports, slots }: Cohort): number {
   return [...reports].filter(
     ([id, { trying, refused }]) =>
       trying !== undefined ||
-      (slots.has(id) && slots.get(id)?.passed === undefined) ||
-      (refused !== undefined && refused.round === state?.round && state.failure === undefined),
+      (slots.has(id) && slots.get(id)?.passed !== state?.rollCall) ||
+      (refused !== undefined && isRoundActive(state, refused.round)),
   ).length
+}
+
+/** Whether a version is on trial, and will be confirmed or refused without an operator's help. */
+export function isInProgress(cohort: Cohort, others: readonly Cohort[]): boolean {
+  const { state, reports } = cohort
+  if (state === undefined || isConfirmed(state) || failureIn(cohort) || [...reports.values()].every(isUnhealthy))
+    return false
+  return [cohort, ...others].some((one) => busyCount(one) > 0) || !queueOf(cohort, state, others).lacksCapacity
 }
 
 export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
@@ -98,8 +103,4 @@ export function byName(a: { readonly name: string }, b: { readonly name: string 
 function areAllDown(participants: readonly ParticipantReport[]): boolean {
   const rest = participants.filter(({ unhealthy }) => unhealthy === undefined)
   return 2 * rest.length < participants.length && rest.every(({ isStarting }) => isStarting)
-}
-
-function startedParticipants({ reports }: Cohort): readonly Candidate[] {
-  return [...reports].filter(([, { runs }]) => runs !== undefined)
 }

@@ -7,6 +7,8 @@
  * A record that cannot be parsed counts as missing, so that a stray write cannot crash an agent.
  */
 
+import type { PublicReason } from '../platform/public-reason.ts'
+
 export const ROLLOUTS_DIR = '/_rollouts'
 /** A separate directory, so that a role can read the status without reading the settings. */
 export const VALUES_DIR = '/_rollout_values'
@@ -18,9 +20,10 @@ export const VALUES_DIR = '/_rollout_values'
 export const RECORD_TTL_SECONDS = 7 * 86_400
 /** Much longer than an election, so that a participant does not lose its update slot when a member fails. */
 export const REPORT_TTL_SECONDS = 15
-export const REASON_CHARS_MAX = 500
+const REASON_CHARS_MAX = 500
 /** The round number of a participant that starts with a version that no coordinator has announced yet. */
 export const NO_ROUND = 0
+export const UNTESTED = ' untested'
 /**
  * Special values of the key `seen`, in place of a store index. `behind`: the keys differ from the target. `full`: the store is too full for
  * the next step.
@@ -61,31 +64,43 @@ export interface RolloutFailure {
   readonly lane?: string | undefined
 }
 
-export interface RolloutState {
+export interface RoundVersions {
   /** The paths that the participants follow. `live` lists the parts of them that bypass rollouts. */
   readonly paths: readonly string[]
   readonly live: readonly string[]
   /** The last version that reached all healthy participants. */
   readonly good: Version
   readonly target: Version
+}
+
+interface Round extends RoundVersions {
   /** Identifies one attempt to bring the target to all participants. */
   readonly round: number
-  /** Why the round has stopped. */
+  /** The id of the last roll call, which every live participant echoes, or 0. */
+  readonly rollCall: number
+  /** `proven`: most participants with a confirmed version have just failed. `possible`: several have failed, and none works. */
+  readonly outage?: 'proven' | 'possible' | undefined
+}
+
+/** DESIGN.md draws the phases. `earlier` is the failure of an earlier round, whose change the target still contains. */
+export type RoundPhase =
+  | { readonly phase: 'trial' | 'confirmed' | 'accepted'; readonly failure?: undefined; readonly earlier?: undefined }
+  | { readonly phase: 'retest'; readonly failure?: undefined; readonly earlier: RolloutFailure }
+  | { readonly phase: 'stopped'; readonly failure: RolloutFailure; readonly earlier?: RolloutFailure | undefined }
+
+export type RolloutState = Round & RoundPhase
+
+/** The store has these fields in place of a phase. */
+interface StoredPhase {
   readonly failure?: RolloutFailure | undefined
-  /** The failure of an earlier round, whose change the target still contains. */
   readonly earlier?: RolloutFailure | undefined
-  /** An operator has declared the target good. Participants switch to it without a trial. */
-  readonly isAccepted?: true | undefined
-  /** The id of the current liveness check. Participants that have passed their trial respond by writing it into their slots. */
-  readonly rollCall?: number | undefined
-  /** A slot of this round was offered to a participant that had died. */
-  readonly hasMissed?: true | undefined
+  readonly isAccepted?: boolean | undefined
 }
 
 /** The status that a participant publishes about itself. */
 export interface ParticipantReport {
   readonly name: string
-  /** The id of the version that it runs. Undefined until it has started. */
+  /** The id of the version that it runs, with `UNTESTED` appended if its trial was cut short. Undefined until it has started. */
   readonly runs?: string | undefined
   /** The round whose version it is trying, or is rolling back from. */
   readonly trying?: number | undefined
@@ -99,6 +114,12 @@ export interface ParticipantReport {
   readonly isStarting?: true | undefined
   /** The id of a version that this unhealthy participant will not try for now. */
   readonly abstains?: string | undefined
+  /** Its program must not be stopped yet, because it is starting or has only just failed its check. */
+  readonly isProtected?: true | undefined
+  /** Its program has just failed, with a confirmed version (`old`) or an unconfirmed one (`new`). */
+  readonly fails?: 'old' | 'new' | undefined
+  /** The id of the last roll call that it has seen. Agents of 1.3.0 answer only in their slots. */
+  readonly heard?: number
   /** It applies changes by a reload, and nothing checks the result. */
   readonly isUnchecked?: true | undefined
   /** Only participants under `muster run` report this. */
@@ -122,16 +143,24 @@ interface ParticipantTraffic {
   readonly restarts: boolean
 }
 
-export interface UpdateSlot {
+export interface StoredSlot {
   readonly round: number
   /** The participant's name, repeated here because its report may have expired when the name is needed. */
   readonly name: string
   /** The participant has begun its update. */
   readonly isTaken: boolean
-  /** Set once the version has passed its trial. The value is the id of the last liveness check to which the participant responded. */
+  /** Set once the version has passed its trial. The value is the id of the last roll call that the participant has seen. */
   readonly passed?: number | undefined
   /** No other participant serves while this one restarts. */
-  readonly hasGap?: true
+  readonly hasGap?: true | undefined
+  /** The participant served no traffic when it was chosen, so nothing was reserved for its restart. */
+  readonly isFree?: true | undefined
+}
+
+export interface UpdateSlot extends StoredSlot {
+  readonly phase: 'offered' | 'taken' | 'passed'
+  /** The `modifiedIndex` of its key. */
+  readonly index: number
 }
 
 /** The stored state of one cohort at one moment. A cohort consists of the participants of a group that follow the same paths. */
@@ -144,6 +173,8 @@ export interface Cohort {
   readonly coordinatorId: string | undefined
   /** The state reflects the configuration up to this store index. Stored in the key `seen`. See also `SEEN_SENTINEL`. */
   readonly seenIndex: number
+  /** The most participants that the whole group has had recently. */
+  readonly size: number
   /** By participant id, in the order in which they were last written. */
   readonly reports: ReadonlyMap<string, ParticipantReport>
   readonly slots: ReadonlyMap<string, UpdateSlot>
@@ -160,6 +191,7 @@ export function cohortKeysOf(directory: string) {
     state: `${directory}/state`,
     coordinator: `${directory}/lead`,
     seen: `${directory}/seen`,
+    size: `${directory}/size`,
     report: (id: string): string => `${directory}/copies/${id}`,
     slot: (id: string): string => `${directory}/turns/${id}`,
     values: (version: string): string => `${VALUES_DIR}${directory.slice(ROLLOUTS_DIR.length)}/${version}`,
@@ -176,6 +208,11 @@ export function describePermissions(group: string): string {
   return permissionPatterns(group).join(' and ')
 }
 
+/** Every reason in a report passes through here. The parameter's type keeps the output of commands out of reports. */
+export function truncateReason(text: PublicReason): string {
+  return text.slice(0, REASON_CHARS_MAX).toWellFormed()
+}
+
 export function groupOf({ directory }: Pick<Cohort, 'directory'>): string {
   return directory.split('/')[2] ?? ''
 }
@@ -185,16 +222,23 @@ export function otherCohorts(cohort: Cohort, cohorts: readonly Cohort[]): readon
   return cohorts.filter((other) => other.directory !== cohort.directory && groupOf(other) === groupOf(cohort))
 }
 
-export function isConfirmed({ good, target }: RolloutState): boolean {
+/** A stopped round has a confirmed target too, if a participant that lagged behind has refused it. */
+export function isConfirmed({ good, target }: RoundVersions): boolean {
   return good.id === target.id
 }
 
+export function isRoundActive(state: RolloutState | undefined, round: number): boolean {
+  return state?.round === round && state.phase !== 'stopped'
+}
+
+export function phaseOf(versions: RoundVersions, { failure, earlier, isAccepted }: StoredPhase = {}): RoundPhase {
+  if (failure !== undefined) return { phase: 'stopped', failure, earlier }
+  if (isConfirmed(versions)) return { phase: isAccepted === true ? 'accepted' : 'confirmed' }
+  return earlier === undefined ? { phase: 'trial' } : { phase: 'retest', earlier }
+}
+
 export function parseCohorts(keys: readonly CohortKey[]): readonly Cohort[] {
-  const byCohort = new Map<string, CohortKey[]>()
-  for (const key of keys) {
-    const directory = key.path.split('/', 4).join('/')
-    if (byCohort.get(directory)?.push(key) === undefined) byCohort.set(directory, [key])
-  }
+  const byCohort = Map.groupBy(keys, ({ path }) => path.split('/', 4).join('/'))
   return [...byCohort].map(([directory, own]) => parseCohort(directory, own))
 }
 
@@ -204,24 +248,35 @@ export function parseCohort(directory: string, keys: Iterable<CohortKey>): Cohor
   const singletonKeys = new Map<string, CohortKey>()
   for (const key of [...keys].sort((a, b) => a.modifiedIndex - b.modifiedIndex)) {
     const [kind = '', id] = key.path.slice(directory.length + 1).split('/')
-    const record = id === undefined ? undefined : tryParseJson<ParticipantReport & UpdateSlot>(key.value)
+    const record = id === undefined ? undefined : tryParseJson<ParticipantReport & StoredSlot>(key.value)
     if (id === undefined) singletonKeys.set(kind, key)
     else if (typeof record?.name !== 'string') continue
     else if (kind === 'copies') reports.set(id, record)
-    else if (kind === 'turns') slots.set(id, record)
+    else if (kind === 'turns') slots.set(id, { ...record, phase: slotPhaseOf(record), index: key.modifiedIndex })
   }
-  const state = tryParseJson<RolloutState>(singletonKeys.get('state')?.value ?? '')
-  const isValid =
-    state?.good?.id !== undefined && state.target?.id !== undefined && [state.paths, state.live].every(Array.isArray)
   return {
     directory,
-    state: isValid ? state : undefined,
+    state: parseState(singletonKeys.get('state')?.value ?? ''),
     stateIndex: singletonKeys.get('state')?.modifiedIndex ?? 0,
     coordinatorId: singletonKeys.get('lead')?.value,
     seenIndex: Number(singletonKeys.get('seen')?.value ?? 0),
+    size: Number(singletonKeys.get('size')?.value) || 0,
     reports,
     slots,
   }
+}
+
+function parseState(text: string): RolloutState | undefined {
+  const { failure, earlier, isAccepted, ...round } = (tryParseJson(text) ?? {}) as Round & StoredPhase
+  const isValid = round.good?.id && round.target?.id && [round.paths, round.live].every(Array.isArray)
+  return isValid
+    ? { ...round, rollCall: round.rollCall ?? 0, ...phaseOf(round, { failure, earlier, isAccepted }) }
+    : undefined
+}
+
+function slotPhaseOf({ isTaken, passed }: StoredSlot): UpdateSlot['phase'] {
+  if (passed !== undefined) return 'passed'
+  return isTaken ? 'taken' : 'offered'
 }
 
 interface ListingNode {

@@ -1,7 +1,7 @@
 /** The keys and values of one version of a rollout group's configuration, and how they are stored. */
 import { createHash } from 'node:crypto'
-import type { RolloutWrite } from './decide.ts'
 import { cohortKeysOf, RECORD_TTL_SECONDS } from './records.ts'
+import type { RolloutWrite } from './writes.ts'
 
 const ID_CHARS = 32
 

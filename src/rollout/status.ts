@@ -2,8 +2,8 @@
  * The status of a cohort (the participants of a rollout group that follow the same paths), as `muster rollout status` and the console show
  * it. Their output calls a participant a "copy".
  */
-import { causesDowntime, DOWNTIME_WARNING, isServing, minServing } from './capacity.ts'
-import { failureIn } from './decide.ts'
+import { causesDowntime, DOWNTIME_WARNING } from './capacity.ts'
+import { failureIn } from './failure.ts'
 import { busyCount, byName, isUnhealthy, queueOf } from './queue.ts'
 import {
   type Cohort,
@@ -14,12 +14,14 @@ import {
   type RolloutFailure,
   type RolloutState,
   SEEN_SENTINEL,
+  UNTESTED,
   type Version,
 } from './records.ts'
 
 const SHORT_ID_CHARS = 8
 const STORE_FULL_REASON = 'the store is full; the rollout goes on when it has room'
 const BEHIND_WARNING = 'the keys have changed since, and their rollout has not begun'
+const OUTAGE_WARNING = 'copies fail with the last good version too, so the rollout pauses'
 export const NONE_HEALTHY = 'no copy is healthy'
 export const UNCHECKED_WARNING =
   'nothing checks the reload, so a bad change would reach all copies: give --check, or a check_cmd'
@@ -57,15 +59,16 @@ export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): Rollou
     (cohort.seenIndex === SEEN_SENTINEL.full && coordinator
       ? { copy: coordinator.name, reason: STORE_FULL_REASON }
       : undefined)
-  const state = { ...cohort.state, failure: found && { copy: found.copy, reason: found.reason } }
-  const { paths, target, good, failure } = state
+  const { state } = cohort
+  const { paths, target, good } = state
+  const failure = found && { copy: found.copy, reason: found.reason }
   const participantStatuses = [...cohort.reports.values()]
-    .map((report) => participantStatus(report, state))
+    .map((report) => participantStatus(report, state, failure !== undefined))
     .sort(byName)
   const isAllUpdated =
     isConfirmed(state) &&
-    participantStatuses.every(
-      ({ version, state }) => version === target.id && state !== 'trying' && state !== 'failing',
+    [...cohort.reports.values()].every(
+      ({ runs, trying, problem }) => runs === target.id && (trying ?? problem) === undefined,
     )
   const isBehind = cohort.seenIndex < 0
   const warning =
@@ -109,22 +112,26 @@ function warningFor(cohort: Cohort, state: RolloutState, others: readonly Cohort
   const own = [...cohort.reports.values()]
   if (own.every(({ runs = state.target.id }) => runs === state.target.id)) return undefined
   if (own.every(isUnhealthy)) return NONE_HEALTHY
-  const { participants, lacksCapacity } = queueOf(cohort, state, others)
-  if (causesDowntime(participants)) return DOWNTIME_WARNING
+  if (state.outage === 'proven') return OUTAGE_WARNING
+  const { capacity, lacksCapacity } = queueOf(cohort, state, others)
+  if (causesDowntime(capacity)) return DOWNTIME_WARNING
+  const absence = capacity.size > capacity.present.length ? '; copies that have left count for about two minutes' : ''
   if (lacksCapacity && [cohort, ...others].every((one) => busyCount(one) === 0))
-    return `waiting for more healthy copies: ${participants.filter(isServing).length} serving, and --min-healthy keeps ${minServing(participants)}`
+    return `waiting for more healthy copies: ${capacity.serving} serving, and --min-healthy keeps ${capacity.minimum}${absence}`
   return own.some(({ isUnchecked }) => isUnchecked) ? UNCHECKED_WARNING : undefined
 }
 
 function participantStatus(
-  { name, runs: version, trying, refused, problem, unhealthy }: ParticipantReport,
+  { name, runs, trying, refused, problem, unhealthy }: ParticipantReport,
   state: RolloutState,
+  isStopped: boolean,
 ): ParticipantStatus {
+  const version = runs?.split(UNTESTED)[0]
   if (refused?.round === state.round) return { name, version, state: 'refused', reason: refused.reason }
   if (trying !== undefined) return { name, version, state: 'trying' }
   if (version === undefined) return { name, version, state: 'starting' }
   if (problem !== undefined) return { name, version, state: 'failing', reason: problem }
   if (unhealthy !== undefined) return { name, version, state: 'unhealthy', reason: unhealthy }
-  if (version === state.target.id) return { name, version, state: 'up to date' }
-  return { name, version, state: state.failure === undefined ? 'waiting' : 'held back' }
+  if (runs === state.target.id) return { name, version, state: 'up to date' }
+  return { name, version, state: isStopped ? 'held back' : 'waiting' }
 }

@@ -51,8 +51,8 @@ test('the cache is used only with the same login and at least one endpoint in co
 test('keys are evicted from the cache when the store denies access to them', async () => {
   await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
   const start = (snapshot) => {
-    const lastGood = new FallbackKeys(new LogBook(), cache)
-    lastGood.recordGood('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
+    const fallback = new FallbackKeys(new LogBook(), cache)
+    fallback.recordGood('env', ['/a'], fallback.read('env', { snapshot }, ['/a']))
   }
   const failWith = (error) => () =>
     start(() => {

@@ -195,6 +195,8 @@ export class Child {
   end(): Promise<Exit> {
     const { pid, exitCode, signalCode } = this.#process
     const isAlive = pid !== undefined && (exitCode ?? signalCode) === null
+    // Otherwise it could start another process between the scan and the kill.
+    if (isAlive) this.#process.kill('SIGSTOP')
     const family = isAlive ? new ProcessTree(pid, false).pids : []
     this.kill('SIGKILL')
     for (const one of family) killIfRunning(one)

@@ -83,11 +83,13 @@ test('agents import other agents only in the listed pairs', () => {
     return others.map((other) => `${agentOf(path)} → ${other}`)
   })
   expect([...new Set(pairs)].sort(), 'what agents share belongs in catalog/ or platform/').toEqual([
+    'env → feeds',
     'env → render',
     'registrator → register',
-    'rollout → render',
+    'render → feeds',
+    'rollout → feeds',
     'rollout → supervisor',
-    ...['env', 'render', 'rollout', 'supervisor'].map((part) => `run → ${part}`),
+    ...['env', 'feeds', 'render', 'rollout', 'supervisor'].map((part) => `run → ${part}`),
     'supervisor → register',
   ])
 })

@@ -46,11 +46,11 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/rollout/',
-    values: ['src/document/'],
-    types: [],
+    values: ['src/document/', 'src/platform/public-reason.ts'],
+    types: ['src/lifecycle/'],
     node: ['node:crypto'],
     packages: [],
-    says: 'rollout/ imports document/ and a hash: it only decides',
+    says: 'rollout/ imports document/, public reasons and a hash: it only decides',
   },
   {
     folder: 'src/lifecycle/',

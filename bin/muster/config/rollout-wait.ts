@@ -16,11 +16,11 @@ import {
   type ProgressOptions,
   type WaitOutcome,
 } from '../../../src/agents/rollout/progress.ts'
-import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { Committed, TxnCondition } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
+import { withRetry } from '../../../src/client/with-retry.ts'
 import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'

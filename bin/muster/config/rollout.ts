@@ -12,9 +12,10 @@ import { TxnError } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { beginRound, combineTxns, failureIn, type RolloutTxn, retryRound } from '../../../src/rollout/decide.ts'
-import type { Cohort, RolloutState, Version } from '../../../src/rollout/records.ts'
+import { failureIn } from '../../../src/rollout/failure.ts'
+import { type Cohort, phaseOf, type RolloutState, type Version } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
+import { beginRound, combineTxns, type RolloutTxn, retryRound } from '../../../src/rollout/writes.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { formatTable } from '../cli/output.ts'
 import { parseGroupName } from './group-name.ts'
@@ -134,7 +135,7 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
   const states = await commitDecisions(
     client,
     () => findAcceptableCohorts(client, group),
-    (cohort, state) => beginRound(cohort, { ...state, good: state.target }, { isAccepted: true }),
+    (cohort, state) => beginRound(cohort, { ...state, good: state.target }, { phase: 'accepted' }),
   )
   printLines(states.map(({ target }) => `${group} takes version ${shortId(target.id)} without a trial.`))
   if (states.length === 0) printNotice(`no version waits for a copy of ${group}; see muster rollout status`)
@@ -161,7 +162,7 @@ async function findAcceptableCohorts(client: ClusterClient, group: string): Prom
         (cohort) => updatingCohortDirs.includes(cohort.directory) && failureIn(cohort) === undefined,
       )
     if (attempt % RETRY_LIMITS.restartEvery === 0)
-      await commitDecisions(client, read, (cohort, state) => beginRound(cohort, state, { earlier: state.earlier }))
+      await commitDecisions(client, read, (cohort, state) => beginRound(cohort, state, phaseOf(state, state)))
     await pause(RETRY_LIMITS.pauseMs)
   }
   throw new Error(

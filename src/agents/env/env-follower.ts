@@ -44,7 +44,7 @@ const TRIAL_MS = 3_000
 
 export class EnvFollower implements KeyConsumer {
   readonly #options: EnvFollowerOptions
-  readonly lastGood: FallbackKeys
+  readonly fallback: FallbackKeys
   /** The key that each of the newest variables comes from. */
   keysByVariable: ReadonlyMap<string, string> = new Map()
   #current: ProgramEnvironment | undefined
@@ -56,7 +56,7 @@ export class EnvFollower implements KeyConsumer {
 
   constructor(options: EnvFollowerOptions) {
     this.#options = options
-    this.lastGood = new FallbackKeys(options.log, options.cache)
+    this.fallback = new FallbackKeys(options.log, options.cache)
   }
 
   get problem(): string | undefined {
@@ -71,9 +71,9 @@ export class EnvFollower implements KeyConsumer {
   /** Builds the variables from keys that were read once. @throws RenderError if the program must not start with them. */
   readOnce(keys: KeySource): ProgramEnvironment {
     const { prefixes } = this.#options
-    const snapshots = this.lastGood.read(CONSUMER_NAME, keys, prefixes) ?? []
+    const snapshots = this.fallback.read(CONSUMER_NAME, keys, prefixes) ?? []
     const variables = this.#buildEnvironment(snapshots)
-    this.lastGood.recordGood(CONSUMER_NAME, prefixes, snapshots)
+    this.fallback.recordGood(CONSUMER_NAME, prefixes, snapshots)
     return variables
   }
 
@@ -83,12 +83,12 @@ export class EnvFollower implements KeyConsumer {
     const { prefixes, wait } = this.#options
     this.#checkNow = () =>
       this.#checkForChange(
-        () => (signal.aborted ? undefined : this.lastGood.read(CONSUMER_NAME, keys, prefixes)),
+        () => (signal.aborted ? undefined : this.fallback.read(CONSUMER_NAME, keys, prefixes)),
         signal,
       )
     const debounce = new Debounce(wait, this.#checkNow)
     const unlisten = prefixes.map((prefix) => follower.feedOf(prefix)?.listen(() => debounce.recordChange()))
-    unlisten.push(this.lastGood.afterGracePeriod(CONSUMER_NAME, prefixes, () => debounce.recordChange()))
+    unlisten.push(this.fallback.afterGracePeriod(CONSUMER_NAME, prefixes, () => debounce.recordChange()))
     debounce.recordChange()
     signal.addEventListener('abort', () => {
       for (const end of unlisten) end?.()
@@ -110,7 +110,7 @@ export class EnvFollower implements KeyConsumer {
         if (update !== undefined) await this.#options.onChange(update)
         this.#current = update ?? this.#current
         if (snapshots !== undefined && !signal.aborted)
-          this.lastGood.recordGood(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
+          this.fallback.recordGood(CONSUMER_NAME, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = messageOf(error)

@@ -21,7 +21,7 @@ export class FallbackKeys {
   /** Incremented to cancel delayed cache writes, when their keys have turned out to be bad. */
   #generation = 0
   /** Keyed by `nameOf(consumer, paths)`, like the next two sets. */
-  readonly #lastGood = new Map<string, readonly Snapshot[]>()
+  readonly #fallback = new Map<string, readonly Snapshot[]>()
   /** The consumers that have received their keys from the store at least once. */
   readonly #readFromStore = new Set<string>()
   readonly #usingFallback = new Set<string>()
@@ -50,7 +50,7 @@ export class FallbackKeys {
   /** Like `snapshotsOf`, but falls back to the last good keys. */
   read(consumer: string, keys: KeySource, paths: readonly string[]): readonly Snapshot[] | undefined {
     const name = nameOf(consumer, paths)
-    const good = this.#lastGood.get(name) ?? this.#cache?.get<readonly Snapshot[]>(name)
+    const good = this.#fallback.get(name) ?? this.#cache?.get<readonly Snapshot[]>(name)
     const cached = this.#readFromStore.has(name) ? undefined : good
     let current: readonly Snapshot[] | undefined
     try {
@@ -65,6 +65,7 @@ export class FallbackKeys {
     this.#usingFallback.add(name)
     if (current === undefined) {
       this.#cache?.logFallbackOnce()
+      for (const [at, snapshot] of cached?.entries() ?? []) keys.noteCached?.(paths[at] as string, snapshot)
       return cached
     }
     this.#readFromStore.add(name)
@@ -80,7 +81,7 @@ export class FallbackKeys {
   recordGood(consumer: string, paths: readonly string[], snapshots: readonly Snapshot[], trialMs = 0): void {
     const name = nameOf(consumer, paths)
     const cache = this.#cache
-    this.#lastGood.set(name, snapshots)
+    this.#fallback.set(name, snapshots)
     if (cache === undefined || !this.#readFromStore.has(name) || !this.#isTrusted) return
     const generation = this.#generation
     if (trialMs === 0 || cache.get(name) === undefined) cache.set(name, snapshots)
@@ -92,7 +93,7 @@ export class FallbackKeys {
     if (isTrusted === this.#isTrusted) return
     this.#isTrusted = isTrusted
     this.discardPending()
-    for (const [name, snapshots] of isTrusted ? this.#lastGood : [])
+    for (const [name, snapshots] of isTrusted ? this.#fallback : [])
       if (this.#readFromStore.has(name)) this.#cache?.set(name, snapshots)
   }
 

@@ -18,6 +18,8 @@ export interface KeySource {
   prepare(paths: readonly string[], signal: AbortSignal): Promise<void>
   /** Returns undefined if the path has not been read yet. @throws the error that prevents reading it. */
   snapshot(path: string): Snapshot | undefined
+  /** A consumer uses this snapshot from the cache, because `snapshot` has none. */
+  noteCached?(path: string, snapshot: Snapshot): void
 }
 
 /** Sits between the followed keys and their consumer. It decides which version of the keys the consumer gets, and when. */
@@ -37,8 +39,8 @@ export interface KeyConsumer {
   readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
   /** A change is reloaded without a `check_cmd`. */
   readonly reloadsUnchecked?: boolean
-  /** Records the last keys that worked. `setTrusted` sets whether the keys in use may be recorded. */
-  readonly lastGood: { setTrusted(isTrusted: boolean): void }
+  /** Keeps the keys for a start without the store. In a group, only the group's last good version is trusted. */
+  readonly fallback: { setTrusted(isTrusted: boolean): void }
 }
 
 export class FollowedKeys implements KeySource {

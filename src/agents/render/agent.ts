@@ -36,7 +36,7 @@ export interface RenderAgentOptions {
 }
 
 export class RenderAgent implements KeyConsumer {
-  readonly lastGood: FallbackKeys
+  readonly fallback: FallbackKeys
   readonly #options: RenderAgentOptions
   readonly #follower: PathWatcher
   #jobs: readonly TemplateJob[] = []
@@ -58,7 +58,7 @@ export class RenderAgent implements KeyConsumer {
 
   constructor(options: RenderAgentOptions) {
     this.#options = options
-    this.lastGood = new FallbackKeys(options.log, options.cache)
+    this.fallback = new FallbackKeys(options.log, options.cache)
     this.#follower = new PathWatcher(options.source, options.log)
   }
 
@@ -104,11 +104,11 @@ export class RenderAgent implements KeyConsumer {
 
   /** Puts back the files with which the command last ran. */
   async restore(crash: FileCrash): Promise<void> {
-    this.lastGood.discardPending()
+    this.fallback.discardPending()
     await this.#reloading
     await Promise.all(this.#groups.map((group) => group.restore(crash)))
     // The command may have exited before the attempt that restarted it had finished.
-    this.lastGood.discardPending()
+    this.fallback.discardPending()
   }
 
   /** The store index up to which a template's keys have been read. Undefined if some have not been read yet. */
@@ -135,7 +135,7 @@ export class RenderAgent implements KeyConsumer {
     this.#createFetchingJobs(this.#acceptDirectory(this.#options.load()))
     const backoff = new Backoff()
     while (!signal.aborted) {
-      const succeeded = (await this.#renderAll(signal)) && !this.lastGood.isInUse
+      const succeeded = (await this.#renderAll(signal)) && !this.fallback.isInUse
       if (succeeded) backoff.reset()
       await this.#reloading
       if (!this.#hasNewDirectory)
@@ -231,7 +231,7 @@ export class RenderAgent implements KeyConsumer {
         const feeds = job.resource.keys.flatMap((key) => this.#follower.feedOf(key) ?? [])
         this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.markChanged(job))))
         this.#unlisten.push(
-          this.lastGood.afterGracePeriod(job.resource.dest, job.resource.keys, () => group.markChanged(job)),
+          this.fallback.afterGracePeriod(job.resource.dest, job.resource.keys, () => group.markChanged(job)),
         )
         group.markChanged(job)
       }
@@ -247,7 +247,7 @@ export class RenderAgent implements KeyConsumer {
   /** Each job inherits the state of the previous job for the same file, which must have stopped by now. */
   #createJobs(resources: readonly TemplateResource[], keys: KeySource): void {
     const { settings } = this.#options
-    this.lastGood.resetConsumers()
+    this.fallback.resetConsumers()
     const states = new Map(this.#jobs.map(({ resource, state }) => [resource.dest, state]))
     this.#jobs = resources.map((resource) => new TemplateJob(resource, settings, states.get(resource.dest)))
     const readers = ({ resource }: TemplateJob): readonly string[] => readersOf(resource, settings)
@@ -257,7 +257,7 @@ export class RenderAgent implements KeyConsumer {
       readers(job).length === 0 && job.resource.checkCommand === undefined
     const standaloneGroups = this.#jobs
       .filter(isStandalone)
-      .map((job) => new FileGroup([job], keys, settings, { after }, this.lastGood))
+      .map((job) => new FileGroup([job], keys, settings, { after }, this.fallback))
     const reloadGroups = groupByReaders(
       this.#jobs.filter((job) => !isStandalone(job)),
       readers,
@@ -267,7 +267,7 @@ export class RenderAgent implements KeyConsumer {
           standaloneGroups.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.flush()),
         )
       }
-      const group = new FileGroup(jobs, keys, settings, { before, after }, this.lastGood)
+      const group = new FileGroup(jobs, keys, settings, { before, after }, this.fallback)
       return group
     })
     this.#groups = [...standaloneGroups, ...reloadGroups]

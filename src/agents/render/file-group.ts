@@ -39,7 +39,7 @@ export class FileGroup {
   /** The longest debounce times of the group's templates. */
   readonly wait: DebounceWait
   readonly #keys: KeySource
-  readonly #lastGood: FallbackKeys
+  readonly #fallback: FallbackKeys
   readonly #settings: JobSettings
   readonly #hooks: GroupHooks
   readonly #debounce: Debounce
@@ -60,9 +60,9 @@ export class FileGroup {
     keys: KeySource,
     settings: JobSettings,
     hooks: GroupHooks = {},
-    lastGood = new FallbackKeys(settings.log),
+    fallback = new FallbackKeys(settings.log),
   ) {
-    this.#lastGood = lastGood
+    this.#fallback = fallback
     this.jobs = jobs
     this.#keys = keys
     this.#settings = settings
@@ -181,7 +181,7 @@ export class FileGroup {
       if (failure === undefined) {
         job.recordSuccess(snapshots)
         if (!this.#settings.noop)
-          this.#lastGood.recordGood(job.resource.dest, job.resource.keys, snapshots, this.#rollback?.settleMs)
+          this.#fallback.recordGood(job.resource.dest, job.resource.keys, snapshots, this.#rollback?.settleMs)
       } else {
         const { error, failedJob, fileStates } = failure
         job.recordFailure(error, {
@@ -201,7 +201,7 @@ export class FileGroup {
     let isAllRead = true
     for (const job of this.jobs.filter((one) => this.#dirtyJobs.has(one))) {
       try {
-        const snapshots = this.#lastGood.read(job.resource.dest, this.#keys, job.resource.keys)
+        const snapshots = this.#fallback.read(job.resource.dest, this.#keys, job.resource.keys)
         if (snapshots === undefined) continue
         inputs.push([job, snapshots])
         this.#dirtyJobs.delete(job)

@@ -17,7 +17,7 @@ export function renderPages(agent: RenderAgent, store: StoreHealth): StatusPages
     status: () => indentedJson(statusOf(agent, store)),
     health() {
       const isGood = agent.broken.length === 0 && agent.jobs.every(({ state }) => state.error === undefined)
-      const isHealthy = isGood && store.state.reachable !== false && !agent.lastGood.isInUse
+      const isHealthy = isGood && store.state.reachable !== false && !agent.fallback.isInUse
       return { isHealthy, json: `{"health":"${isHealthy}"}\n` }
     },
     metricsPrefix: 'muster_render_',
@@ -27,7 +27,7 @@ export function renderPages(agent: RenderAgent, store: StoreHealth): StatusPages
       [
         'last_good_in_use',
         '1 while keys from the cache, or keys that the store has lost, are in use.',
-        Number(agent.lastGood.isInUse),
+        Number(agent.fallback.isInUse),
       ],
       ['broken', 'Template resources that cannot be read.', agent.broken.length],
       ...TEMPLATE_METRICS.map(

@@ -36,10 +36,10 @@ export class CohortLoop {
     this.#sleeper.wake()
   }
 
-  /** Runs until the signal aborts. Never rejects. @param reconcile Receives this cohort and the group's other cohorts. */
+  /** Runs until the signal aborts. Never rejects. @param reconcile Receives the group's cohorts, this one first. */
   async run(
     paths: readonly string[],
-    reconcile: (cohort: Cohort, otherCohorts: readonly Cohort[]) => Promise<void>,
+    reconcile: (cohorts: readonly [Cohort, ...Cohort[]]) => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
     signal.addEventListener('abort', () => this.wake(), { once: true })
@@ -47,7 +47,7 @@ export class CohortLoop {
     while (!signal.aborted) {
       const beganMs = performance.now()
       const [cohort, ...otherCohorts] = this.#read()
-      const reconciling = cohort && reconcile(cohort, otherCohorts)
+      const reconciling = cohort && reconcile([cohort, ...otherCohorts])
       // This measures CPU time only: `reconcile` runs synchronously up to its first request.
       const busyMs = performance.now() - beganMs
       try {

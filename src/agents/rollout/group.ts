@@ -5,19 +5,17 @@
  * another cohort.
  */
 
-import { trustedReason } from '../../platform/public-reason.ts'
+import type { NewestVersion } from '../../rollout/new-round.ts'
 import { Debounce } from '../feeds/debounce.ts'
 import type { DebounceWait } from '../feeds/duration.ts'
 import type { PathWatcher } from '../feeds/follower.ts'
 import { FollowedKeys, type KeyConsumer, type KeySource, type RolloutGate } from '../feeds/key-source.ts'
-import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Participant } from './participant.ts'
-import type { ManagedProgram, NewestVersion, ParticipantOptions } from './ports.ts'
+import type { ManagedProgram, ParticipantOptions } from './ports.ts'
 import { diagnosisOf } from './problem.ts'
 import { VersionedKeys } from './versioned-keys.ts'
 
 export interface GroupOptions extends Omit<ParticipantOptions, 'paths' | 'program'> {
-  readonly supervisor: Supervisor
   /** Keys with a TTL are rolled out too, unless their path is exempt from rollouts (`--live`). */
   readonly rollsOutTtlKeys?: boolean
   /** Changes within this debounce time become one version. */
@@ -46,13 +44,15 @@ export class RolloutGroup implements RolloutGate {
       this.#debounced = this.#readNewest()
       this.#current?.participant.wake()
     })
-    options.supervisor.mayRecover = () => this.#current?.participant.trials.mayRecover === true
+    options.supervisor.mayRecover = () => this.#current?.participant.mayRecover === true
+    // The supervisor is in the middle of a call, which a new task must not interrupt.
+    options.supervisor.on('step', () => queueMicrotask(() => this.#current?.participant.observeProgram()))
     options.supervisor.shutdownSignal.addEventListener('abort', () => void this.close())
   }
 
   /** Whether the group rolls the program back if it fails now. */
   get isOnTrial(): boolean {
-    return this.#current?.participant.trials.isOnTrial === true
+    return this.#current?.participant.isOnTrial === true
   }
 
   attach(follower: PathWatcher, followed: readonly string[], consumer: KeyConsumer): KeySource {
@@ -124,21 +124,16 @@ export class RolloutGroup implements RolloutGate {
         keys.settings = settings
         keys.isSwitching = true
         await consumer.refresh(isOnTrial)
-        if (keys.settings !== settings) return
-        keys.isSwitching = false
-        if (wasDown && supervisor.startCount === startCount) await supervisor.start()
+        if (keys.settings === settings) {
+          keys.isSwitching = false
+          if (wasDown && supervisor.startCount === startCount) await supervisor.start()
+        }
+        return supervisor.hasProgram && supervisor.startCount > startCount
       },
+      cached: () => (supervisor.startCount > 0 || !supervisor.hasProgram ? keys.cached() : undefined),
       problem: () => diagnosisOf(consumer),
-      // The text is safe to publish: the supervisor writes it itself, and receives only the public reason of a check.
-      runTrial: (forMs, signal) =>
-        supervisor
-          .runTrial(forMs, signal)
-          .then((failure) => (failure === undefined ? undefined : trustedReason(failure))),
-      vitals: () => supervisor.vitals,
-      hasStarted: () => supervisor.startCount > 0,
-      mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,
       isUnchecked: () => supervisor.settings.check === 'none' && consumer.reloadsUnchecked === true,
-      setTrusted: (isGood) => consumer.lastGood.setTrusted(isGood),
+      setTrusted: (isGood) => consumer.fallback.setTrusted(isGood),
     }
   }
 }

@@ -1,17 +1,17 @@
 /**
  * One participant of a rollout group: an agent that takes new versions of its configuration only when it gets an update slot.
  *
- * It maintains its own keys in the store. It becomes the coordinator if its cohort (the participants that follow the same paths) has none.
- * It follows three keys, however many participants there are. The decisions are in `src/rollout/decide.ts`, and `trial-runner.ts` controls
- * the program.
+ * It maintains its own keys in the store, and follows three, however many participants there are. It becomes the coordinator if its cohort
+ * has none. The decisions are in `src/rollout/`, and `program-driver.ts` controls the program.
  */
 
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
+import { withRetry } from '../../client/with-retry.ts'
 import { publicReason } from '../../platform/public-reason.ts'
 import { DOWNTIME_WARNING } from '../../rollout/capacity.ts'
-import { type ParticipantStep, participantStep, type RolloutTxn } from '../../rollout/decide.ts'
+import type { InitialVersion } from '../../rollout/participant.ts'
 import {
   type Cohort,
   cohortKeysOf,
@@ -19,15 +19,16 @@ import {
   ROLLOUTS_DIR,
   type RolloutState,
 } from '../../rollout/records.ts'
-import { hashOf, type VersionSettings } from '../../rollout/settings.ts'
+import { hashOf } from '../../rollout/settings.ts'
+import { slotStep } from '../../rollout/slot.ts'
 import { shortId } from '../../rollout/status.ts'
+import type { RolloutTxn } from '../../rollout/writes.ts'
 import { CohortLoop } from './cohort-loop.ts'
 import { Coordinator } from './coordinator.ts'
-import { chooseInitialVersion, type InitialVersion } from './initial-version.ts'
+import { chooseInitialVersion } from './initial-version.ts'
 import type { ParticipantOptions } from './ports.ts'
-import { TrialRunner } from './trial-runner.ts'
-import { VersionReader } from './version-reader.ts'
-import { withRetry } from './with-retry.ts'
+import { ProgramDriver } from './program-driver.ts'
+import { loadCohort } from './version-reader.ts'
 
 /** The timeout for deleting the participant's keys at shutdown. Otherwise they expire, and a slot that is left behind stops the rollout. */
 const LEAVE_MS_MAX = { withoutSlot: 1_000, withSlot: 5_000 } as const
@@ -35,10 +36,12 @@ const LEAVE_MS_MAX = { withoutSlot: 1_000, withSlot: 5_000 } as const
 const ID_PREFIX = '2-'
 /** A cohort's first participant delays its program this long for its version to be stored, so that `muster apply --wait` sees that version. */
 const FIRST_STATE_WAIT_MS_MAX = 5_000
+/** A report that expires, and is not deleted, shows in the history that its participant did not stop on purpose. */
+const CRASH_TTL_SECONDS = 1
+const KEYS_MISSING = publicReason`its keys are no longer in the store`
 const NOT_OWNED_CODES: readonly number[] = [ErrorCode.keyNotFound, ErrorCode.compareFailed]
 
 export class Participant {
-  readonly trials: TrialRunner
   readonly #options: ParticipantOptions
   /** New at each start, so that a participant that died while it held a slot does not appear to be alive. */
   readonly #id = ID_PREFIX + randomBytes(8).toString('hex')
@@ -50,6 +53,8 @@ export class Participant {
   readonly #loop: CohortLoop
   readonly #running: Promise<void>
   #coordinator: Coordinator | undefined
+  /** Undefined until the first version is chosen. */
+  #driver: ProgramDriver | undefined
   /** The report that the store is known to have. */
   #storedReport: string | undefined
   #renewAtMs = 0
@@ -63,12 +68,23 @@ export class Participant {
     this.#directory = `${ROLLOUTS_DIR}/${group}/${shortId(hashOf(JSON.stringify([paths, live])))}`
     this.#keys = cohortKeysOf(this.#directory)
     this.#loop = new CohortLoop(options, this.#directory)
-    this.trials = new TrialRunner(options, this.#shutdown.signal, () => this.#loop.wake())
     const followed = [this.#keys.state, this.#keys.coordinator, this.#keys.slot(this.#id)]
-    this.#running = this.#loop.run(followed, (cohort) => this.#reconcile(cohort), this.#shutdown.signal)
+    this.#running = this.#loop.run(followed, ([cohort]) => this.#reconcile(cohort), this.#shutdown.signal)
   }
 
-  /** Call this when the configuration or the program's state has changed. */
+  get isOnTrial(): boolean {
+    return this.#driver?.machine.isOnTrial === true
+  }
+
+  get mayRecover(): boolean {
+    return this.#driver?.machine.mayRecover(this.#driver.facts) === true
+  }
+
+  observeProgram(): void {
+    this.#driver?.step()
+  }
+
+  /** Call this when the configuration or the program's traffic has changed. */
   wake(): void {
     this.#loop.wake()
     this.#coordinator?.wake()
@@ -76,7 +92,7 @@ export class Participant {
 
   /** Leaves the group. Never rejects. */
   async close(): Promise<void> {
-    const { client } = this.#options
+    const { client, supervisor } = this.#options
     const { signal } = this.#abortWrites
     const timer = setTimeout(
       () => this.#abortWrites.abort(),
@@ -88,23 +104,34 @@ export class Participant {
     await this.#running
     await this.#coordinator?.close()
     // The coordinator may not have seen a refusal yet. In that case the slot is left behind, which it treats as a failure.
-    if (this.#hasSlot && this.trials.report.refused === undefined) await remove(this.#keys.slot(this.#id))
+    if (this.#hasSlot && this.#report.refused === undefined) await remove(this.#keys.slot(this.#id))
+    const [key, unhealthy] = [this.#keys.report(this.#id), supervisor.crash]
+    const lastWords = JSON.stringify({ ...this.#report, unhealthy, isProtected: true })
     await Promise.allSettled([
-      remove(this.#keys.report(this.#id)),
+      unhealthy === undefined ? remove(key) : client.set(key, lastWords, { ttl: CRASH_TTL_SECONDS, signal }),
       client.cad(this.#keys.coordinator, { prevValue: this.#id, signal }),
     ])
     clearTimeout(timer)
   }
 
+  get #report(): ParticipantReport {
+    const { name, program, traffic } = this.#options
+    return {
+      name,
+      ...this.#driver?.machine.report,
+      isUnchecked: program.isUnchecked() || undefined,
+      traffic: traffic?.(),
+    }
+  }
+
   async #reconcile(cohort: Cohort): Promise<void> {
-    const { trials } = this
-    trials.updateReport(cohort.state)
-    this.#hasSlot = cohort.slots.has(this.#id) || trials.isOnTrial
-    const step = participantStep(cohort, this.#id, trials.report, trials.isOnTrial)
-    trials.monitor()
+    const driver = this.#driver
+    this.#hasSlot = cohort.slots.has(this.#id) || this.isOnTrial
     try {
-      if (trials.lastGood === undefined) await this.#start(cohort)
-      else if (step !== undefined) await this.#performStep(step, cohort)
+      if (driver === undefined) return await this.#start(cohort)
+      driver.state = cohort.state
+      driver.step()
+      if (cohort.state !== undefined) await this.#updateSlot(driver, cohort, cohort.state)
     } finally {
       await this.#renew()
       await this.#coordinateIfVacant(cohort)
@@ -112,33 +139,42 @@ export class Participant {
   }
 
   async #start(cohort: Cohort): Promise<void> {
+    const { signal } = this.#shutdown
     this.#firstReconcileMs ??= performance.now()
     const isAwaitingState =
       cohort.state === undefined && performance.now() < this.#firstReconcileMs + FIRST_STATE_WAIT_MS_MAX
     if (isAwaitingState && this.#initial !== undefined) return
-    this.#initial = await chooseInitialVersion(this.#options, cohort, this.#shutdown.signal)
-    if (this.#initial !== undefined && !isAwaitingState && !this.#shutdown.signal.aborted)
-      this.trials.start(this.#initial)
+    const initial = await chooseInitialVersion(this.#options, cohort, signal)
+    this.#initial = initial ?? this.#initial
+    if (initial === undefined || isAwaitingState) return
+    let published = ''
+    this.#driver = new ProgramDriver(
+      this.#options,
+      { ...initial, cached: this.#options.program.cached() },
+      signal,
+      () => {
+        const report = JSON.stringify(this.#report)
+        if (report !== published) this.#loop.wake()
+        published = report
+      },
+    )
+    this.#driver.state = cohort.state
+    this.#driver.step()
   }
 
-  async #performStep(step: ParticipantStep, cohort: Cohort): Promise<void> {
-    const { trials } = this
-    if (step.kind === 'abort') return trials.abort()
-    const { txn, report, version } = step
-    if (version === undefined) return this.#write(report, txn)
-    const state = cohort.state as RolloutState
-    const settings = await this.#settings(cohort, version)
+  async #updateSlot(driver: ProgramDriver, cohort: Cohort, state: RolloutState): Promise<void> {
+    const { client, program, log } = this.#options
+    const { round, target } = state
+    const step = slotStep(cohort, state, this.#id, this.#report, driver.machine)
+    if (step?.name !== 'take') return step && this.#write(this.#report, step.txn)
+    const settings =
+      [program.newest()?.settings, driver.machine.good].find((known) => known?.id === target.id) ??
+      (await loadCohort(client, cohort, this.#shutdown.signal)).versions.get(target.id)
     if (settings === undefined)
-      return trials.refuse(state.round, version, { reason: publicReason`its keys are no longer in the store` })
-    await this.#write(report, txn)
-    if (step.hasGap === true) this.#options.log.warn({}, DOWNTIME_WARNING)
-    trials.startUpdate(state, settings)
-  }
-
-  async #settings(cohort: Cohort, id: string): Promise<VersionSettings | undefined> {
-    const { client, program } = this.#options
-    const known = [program.newest()?.settings, this.trials.lastGood].find((settings) => settings?.id === id)
-    return known ?? new VersionReader(client, this.#shutdown.signal).readSettings(cohort, id)
+      return driver.machine.verdict.convict({ round, version: target.id, reason: KEYS_MISSING, isInTrial: false })
+    await this.#write({ ...this.#report, trying: round, refused: undefined }, step.txn)
+    if (cohort.slots.get(this.#id)?.hasGap === true) log.warn({}, DOWNTIME_WARNING)
+    driver.step({ kind: 'slot', state, settings })
   }
 
   async #write(report: ParticipantReport, { conditions, changes }: RolloutTxn): Promise<void> {
@@ -165,18 +201,15 @@ export class Participant {
         await ignoreIfNotOwned(client.refresh(this.#keys.coordinator, { ttl, prevValue: this.#id, signal }))
       this.#renewAtMs = nowMs + ttl * 250
     }
-    const { report } = this.trials
-    if (JSON.stringify(report) !== this.#storedReport) await this.#write(report, { conditions: [], changes: [] })
+    if (JSON.stringify(this.#report) !== this.#storedReport)
+      await this.#write(this.#report, { conditions: [], changes: [] })
   }
 
   async #coordinateIfVacant({ coordinatorId }: Cohort): Promise<void> {
     const { client, program, ttlSeconds: ttl } = this.#options
     if (coordinatorId === this.#id) {
-      this.#coordinator ??= new Coordinator(
-        this.#options,
-        this.#directory,
-        () => this.trials.lastGood ?? this.#initial?.good,
-      )
+      const ownGood = () => (this.#driver?.machine ?? (this.#initial as InitialVersion)).good
+      this.#coordinator ??= new Coordinator(this.#options, this.#directory, ownGood)
       return
     }
     await this.#coordinator?.close()

@@ -1,35 +1,25 @@
 /** The interfaces through which a rollout participant uses the agent that it runs in. */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
-import type { ProgramVitals } from '../../lifecycle/types.ts'
 import type { Log } from '../../platform/logger.ts'
-import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
+import type { Diagnosis } from '../../platform/public-reason.ts'
+import type { NewestVersion } from '../../rollout/new-round.ts'
 import type { ParticipantReport } from '../../rollout/records.ts'
 import type { VersionSettings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../feeds/feed.ts'
-
-/** The configuration that is currently in the store. */
-export interface NewestVersion {
-  readonly settings: VersionSettings
-  readonly index: number
-}
+import type { Supervisor } from '../supervisor/supervisor.ts'
 
 export interface ManagedProgram {
   /** Returns undefined if the configuration cannot be read at the moment. */
   newest(): NewestVersion | undefined
   /** Like `newest`, but debounced: it ignores a burst of changes that may not have ended yet. */
   debounced(): NewestVersion | undefined
-  /** Writes, checks and reloads the files, or restarts the program. Starts a command that has exited. Never rejects: see `problem`. */
-  applySettings(settings: VersionSettings, isOnTrial?: boolean): Promise<void>
+  /** The version with which the program has started from the cache, if it has. */
+  cached(): VersionSettings | undefined
+  /** Reloads or restarts the program, or starts one that has exited. Never rejects: see `problem`. @returns whether it started a process. */
+  applySettings(settings: VersionSettings, isOnTrial: boolean): Promise<boolean>
   /** Why the settings in use have not reached the program. */
   problem(): Diagnosis | undefined
-  /** Resolves when the program has been up and healthy for `forMs`, has failed, or the signal aborts. @returns the reason of a failure. */
-  runTrial(forMs: number, signal: AbortSignal): Promise<PublicReason | undefined>
-  /** A command that has exited stays down until `applySettings`. */
-  vitals(): ProgramVitals
-  hasStarted(): boolean
-  /** The program is running, or is not started by this agent. */
-  mayBeRunning(): boolean
   /** No check would detect a bad version. */
   isUnchecked(): boolean
   /** Sets whether the settings in use may be written to the cache. */
@@ -54,5 +44,6 @@ export interface ParticipantOptions {
   /** A participant counts as gone if it has not renewed its report for this long. */
   readonly ttlSeconds: number
   readonly program: ManagedProgram
+  readonly supervisor: Supervisor
   readonly log: Log
 }

@@ -10,10 +10,12 @@ import type { TxnCondition } from '../../client/keys/changes.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { newestChange } from '../../client/keys/newest-change.ts'
 import { eventIndexOf } from '../../client/watch/watch.ts'
+import { withRetry } from '../../client/with-retry.ts'
 import { isWithin } from '../../document/node.ts'
 import { pause } from '../../platform/backoff.ts'
-import { failureIn, isInProgress } from '../../rollout/decide.ts'
+import { failureIn } from '../../rollout/failure.ts'
 import { hasReadUpTo, type IndexRange, outcomeIn } from '../../rollout/outcome.ts'
+import { isInProgress } from '../../rollout/queue.ts'
 import {
   type Cohort,
   groupOf,
@@ -25,7 +27,6 @@ import {
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
 import { checkFreshness } from './freshness.ts'
 import { readCohorts } from './version-reader.ts'
-import { withRetry } from './with-retry.ts'
 
 /** Each poll lists all reports, so a large group is polled less often. */
 const POLL_MS = { min: 200, perParticipant: 1, beforeWriting: 1_000 } as const

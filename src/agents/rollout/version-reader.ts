@@ -1,83 +1,33 @@
-/**
- * Reads the cohorts of a rollout group, and the stored versions that they refer to. A cohort consists of the participants (agents) that
- * follow the same paths.
- */
+/** Reads the cohorts of a rollout group, and the stored versions that they refer to. All functions throw ClientError. */
 import { isNotFoundError, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
-import { type CohortResult, changesBetween, type KeyChanges } from '../../rollout/confirmed-values.ts'
-import { rejectedVersionOf, versionsOf } from '../../rollout/decide.ts'
-import { type Cohort, cohortKeysOf, cohortsInListing, ROLLOUTS_DIR, type Version } from '../../rollout/records.ts'
-import { loadSettings, type VersionSettings } from '../../rollout/settings.ts'
+import type { LoadedCohort } from '../../rollout/confirmed-values.ts'
+import { versionsOf } from '../../rollout/failure.ts'
+import { type Cohort, cohortKeysOf, cohortsInListing, ROLLOUTS_DIR } from '../../rollout/records.ts'
+import { loadSettings } from '../../rollout/settings.ts'
 
-/** Caches at most three versions for each cohort. Its methods throw ClientError. */
-export class VersionReader {
-  readonly #client: Keys
-  readonly #signal: AbortSignal
-  readonly #cache = new Map<
-    string,
-    { readonly round: number; readonly versions: ReadonlyMap<string, VersionSettings | undefined> }
-  >()
-
-  constructor(client: Keys, signal: AbortSignal) {
-    this.#client = client
-    this.#signal = signal
-  }
-
-  /** Returns undefined if the version was too large to store, or the cohort no longer refers to it. */
-  async readSettings(cohort: Cohort, id: string): Promise<VersionSettings | undefined> {
-    const { directory, state: { round = 0 } = {} } = cohort
-    if (this.#cache.get(directory)?.round !== round) {
-      const stored = await readStoredVersions(this.#client, directory, this.#signal)
-      const versions = new Map(versionsOf(cohort).map((one) => [one, loadSettings(stored, directory, one)]))
-      this.#cache.set(directory, { round, versions })
-    }
-    return this.#cache.get(directory)?.versions.get(id)
-  }
-
-  /** The changes of a version relative to the last good version. */
-  async readChanges(cohort: Cohort, { id }: Version): Promise<KeyChanges> {
-    if (cohort.state === undefined || cohort.state.good.id === id) return []
-    const before = await this.readSettings(cohort, cohort.state.good.id)
-    const after = await this.readSettings(cohort, id)
-    return before && after ? changesBetween(before, after) : []
-  }
-
-  async readResults(cohorts: readonly Cohort[]): Promise<readonly CohortResult[]> {
-    for (const known of this.#cache.keys())
-      if (!cohorts.some(({ directory }) => directory === known)) this.#cache.delete(known)
-    const all: CohortResult[] = []
-    for (const cohort of cohorts) {
-      const { directory, state, stateIndex } = cohort
-      const good = state && (await this.readSettings(cohort, state.good.id))
-      if (state === undefined || good === undefined) continue
-      const refusal = rejectedVersionOf(cohort)
-      const settings = refusal && (await this.readSettings(cohort, refusal.version.id))
-      // An index above the state's own index comes from another cluster.
-      const index = state.good.index > stateIndex ? 0 : state.good.index
-      all.push({
-        directory,
-        paths: state.paths,
-        live: state.live,
-        good,
-        index,
-        refused: refusal && settings && { refusal, settings },
-      })
-    }
-    return all
-  }
+export interface StoredCohort extends LoadedCohort {
+  /** All keys that held versions of the cohort when its round was first seen. */
+  readonly versionKeys: readonly string[]
 }
 
-/** Reads the keys in which a cohort stores its versions. @throws ClientError */
-export async function readStoredVersions(
+/** @param known An earlier result. A round never changes its versions, so they are read once. */
+export async function loadCohort(
   client: Keys,
-  directory: string,
+  cohort: Cohort,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, string>> {
-  const { nodes = [] } = await list(client, cohortKeysOf(directory).values(''), signal)
-  return new Map(nodes.map(({ key = '', value = '' }) => [key, value]))
+  known?: StoredCohort,
+): Promise<StoredCohort> {
+  const { directory, state } = cohort
+  if (known !== undefined && known.state?.round === state?.round && known.state?.target.id === state?.target.id)
+    return { ...known, ...cohort }
+  const { nodes = [] } = state === undefined ? {} : await list(client, cohortKeysOf(directory).values(''), signal)
+  const stored = new Map(nodes.map(({ key = '', value = '' }) => [key, value]))
+  const versions = new Map(versionsOf(cohort).map((id) => [id, loadSettings(stored, directory, id)]))
+  return { ...cohort, versions, versionKeys: [...stored.keys()] }
 }
 
-/** @param group Undefined reads all groups. @throws ClientError */
+/** @param group Undefined reads all groups. */
 export async function readCohorts(
   client: Keys,
   group: string | undefined,

@@ -3,12 +3,12 @@
  * bypass rollouts and are always current.
  */
 import { isWithin } from '../../document/node.ts'
+import type { NewestVersion } from '../../rollout/new-round.ts'
 import { type KeyValuePairs, settingsOf, type VersionSettings } from '../../rollout/settings.ts'
 import { FallbackKeys } from '../feeds/fallback-keys.ts'
 import type { Snapshot } from '../feeds/feed.ts'
 import type { KeySource } from '../feeds/key-source.ts'
 import type { AgentLog } from '../log.ts'
-import type { NewestVersion } from './ports.ts'
 
 /** Registrator writes instances below these paths without a TTL. */
 const INSTANCE_PATHS = ['/services', '/skydns']
@@ -24,8 +24,9 @@ export class VersionedKeys implements KeySource {
   readonly #keys: KeySource
   readonly #rollsOutTtlKeys: boolean
   /** Keeps a path that the store has lost from counting as a change. */
-  readonly #lastGood: FallbackKeys
+  readonly #fallback: FallbackKeys
   readonly #lastSnapshots = new Map<string, Snapshot>()
+  readonly #cached = new Map<string, KeyValuePairs>()
 
   constructor(
     keys: KeySource,
@@ -39,7 +40,7 @@ export class VersionedKeys implements KeySource {
     this.paths = [...new Set(followed)].filter((path) => !live.some((one) => isWithin(one, path))).sort()
     this.live = live.filter((one) => this.paths.some((path) => isWithin(path, one))).sort()
     this.#keys = keys
-    this.#lastGood = new FallbackKeys(log)
+    this.#fallback = new FallbackKeys(log)
   }
 
   prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
@@ -56,6 +57,16 @@ export class VersionedKeys implements KeySource {
       ...versioned,
     ])
     return { ...current, values, missing: current.missing && values.size === 0 }
+  }
+
+  noteCached(path: string, snapshot: Snapshot): void {
+    this.#cached.set(path, versionedPairs(snapshot, this.live, this.#rollsOutTtlKeys))
+  }
+
+  /** The version that the consumers have taken from the cache, if they have taken all of it. */
+  cached(): VersionSettings | undefined {
+    if (!this.paths.every((path) => this.#cached.has(path))) return undefined
+    return settingsOf(new Map(this.paths.map((path) => [path, this.#cached.get(path) ?? []])))
   }
 
   /** Returns undefined while any path cannot be read. */
@@ -86,9 +97,9 @@ export class VersionedKeys implements KeySource {
   }
 
   #read(path: string): Snapshot | undefined {
-    const [current] = this.#lastGood.read(CONSUMER_NAME, this.#keys, [path]) ?? []
+    const [current] = this.#fallback.read(CONSUMER_NAME, this.#keys, [path]) ?? []
     if (current === undefined) return undefined
-    this.#lastGood.recordGood(CONSUMER_NAME, [path], [current])
+    this.#fallback.recordGood(CONSUMER_NAME, [path], [current])
     this.#lastSnapshots.set(path, current)
     return current
   }

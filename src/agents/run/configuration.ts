@@ -43,9 +43,9 @@ export interface ConfigurationOptions extends ChangeRules {
 }
 
 export class ProgramConfiguration implements RolloutGate, KeyConsumer {
-  readonly lastGood = {
+  readonly fallback = {
     setTrusted: (isTrusted: boolean): void => {
-      for (const part of [this.#env?.lastGood, this.#files?.lastGood, this.#rollback]) part?.setTrusted(isTrusted)
+      for (const part of [this.#env?.fallback, this.#files?.fallback, this.#rollback]) part?.setTrusted(isTrusted)
     },
   }
   readonly #options: ConfigurationOptions

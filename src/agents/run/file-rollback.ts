@@ -60,7 +60,9 @@ export class FileRollback {
   }
 
   get #isSettled(): boolean {
-    return this.#current?.isProven === true || this.#supervisor.vitals.uptimeMs >= this.#settleMs
+    const { uptimeMs, check, hasPassed } = this.#supervisor.vitals
+    // A slow program may still be starting when the settle time is over.
+    return this.#current?.isProven === true || (uptimeMs >= this.#settleMs && (check === 'none' || hasPassed))
   }
 
   #keep(): void {

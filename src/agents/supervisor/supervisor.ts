@@ -110,6 +110,10 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
     return this.#lifecycle.phase === 'down'
   }
 
+  get crash(): string | undefined {
+    return this.#lifecycle.crash
+  }
+
   get isListed(): boolean {
     return this.#lifecycle.traffic === 'listed'
   }

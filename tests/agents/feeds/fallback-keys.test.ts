@@ -21,13 +21,13 @@ test.each([
   ['vanished without an event', [gone(99, { isReread: true })], true],
   ['were lost, but whose directory was recreated', [gone(3), gone(4, { missing: false })], false],
 ])('uses the last good keys only if data loss is suspected: keys that %s', (_, snapshots, areKept) => {
-  const lastGood = new FallbackKeys(SILENT_LOG)
+  const fallback = new FallbackKeys(SILENT_LOG)
   const used = [GOOD, ...snapshots].map((snapshot) => {
-    const read = lastGood.read('file', { snapshot: () => snapshot }, ['/app'])
-    lastGood.recordGood('file', ['/app'], read)
+    const read = fallback.read('file', { snapshot: () => snapshot }, ['/app'])
+    fallback.recordGood('file', ['/app'], read)
     return read[0]
   })
-  expect([used.at(-1) === GOOD, lastGood.isInUse]).toEqual([areKept, areKept])
+  expect([used.at(-1) === GOOD, fallback.isInUse]).toEqual([areKept, areKept])
 })
 
 test.each(['lookupIP "db"', 'lookupSRV "db" "tcp" "test"'])(

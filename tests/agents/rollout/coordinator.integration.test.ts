@@ -33,7 +33,7 @@ test('the saved values of a version are deleted even if it was reverted between 
     batchFraction: 1,
     ttlSeconds: 15,
   }
-  const lead = new Coordinator(options, LANE, () => undefined)
+  const lead = new Coordinator(options, LANE, () => now.settings)
   onTestFinished(() => lead.close())
   await expect.poll(stored).toEqual([good])
 
@@ -61,7 +61,7 @@ async function leading() {
     batchFraction: 1,
     ttlSeconds: 15,
   }
-  const lead = new Coordinator(options, LANE, () => undefined)
+  const lead = new Coordinator(options, LANE, () => now.settings)
   onTestFinished(() => lead.close())
   const read = (values) => {
     const pairs = values.split(' ').map((value, at) => [`/app/${at}`, value])

@@ -32,7 +32,7 @@ async function startCopy(supervisor, refresh = async () => {}, problem = () => {
     await follower.close()
   })
   const user = {
-    lastGood: { setTrusted() {} },
+    fallback: { setTrusted() {} },
     refresh,
     get problem() {
       return problem()

@@ -7,13 +7,14 @@ import { FileRollback } from '../../../src/agents/run/file-rollback.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const SETTLE_MS = 60_000
-const SETTLED = { uptimeMs: SETTLE_MS, check: 'passing' }
-const FRESH = { uptimeMs: 0, check: 'passing' }
+const SETTLED = { uptimeMs: SETTLE_MS, check: 'passing', hasPassed: true }
+const FRESH = { uptimeMs: 0, check: 'passing', hasPassed: true }
 
 test.each([
   ['the old files were the first', {}, true],
   ['the old files have crashed too', { hasOldCrashed: true }, false],
   ['the new files have run for the settle time', { newVitals: SETTLED }, false],
+  ['the program was still starting after the settle time', { newVitals: { ...SETTLED, hasPassed: false } }, true],
   ['a rollout goes back first', { isOnTrial: true }, false],
   ['the old files were on trial, and have worked', { isTrusted: false, oldVitals: SETTLED }, true],
   ['the old files were on trial, and ran only briefly', { isTrusted: false }, false],

@@ -78,7 +78,7 @@ test('killing the coordinator during its own update stops the rollout, and a ret
   expect(rig.runs(b)).toBe('one two')
 })
 
-test('an instance that becomes unhealthy after its update still stops the rollout', async () => {
+test('an instance that becomes unhealthy after its update stops the rollout, and one that still works is not restarted', async () => {
   const rig = await begin('late')
   const copies = [
     await rig.env('a', '--check', 'cmd:! test -e sick', '--check-interval', '50ms'),
@@ -90,7 +90,11 @@ test('an instance that becomes unhealthy after its update still stops the rollou
   await writeFile(join(rig.folder, 'sick'), '')
   await rig.until({ failure: { copy: 'a', reason: expect.stringContaining('health check') } })
   await rm(join(rig.folder, 'sick'))
-  await expect.poll(() => copies.map(rig.runs)).toEqual(['one two one', 'one two one', 'one'])
+  await rig.until({ copies: [{ state: 'refused' }, { state: 'held back' }, { state: 'held back' }] })
+  expect(copies.map(rig.runs)).toEqual(['one two one', 'one two', 'one'])
+  await rig.muster('revert', '/late')
+  await rig.until({ phase: 'done', updated: 3 })
+  expect(copies.map(rig.runs)).toEqual(['one two one', 'one two one', 'one'])
 })
 
 test('apply, while waiting for one group, detects a late rejection in another group that had finished', async () => {

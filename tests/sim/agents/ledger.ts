@@ -38,6 +38,12 @@ export class Ledger {
     return state.failure !== undefined && before?.state.failure === undefined
   }
 
+  /** A refusal ends when the change passes where it had failed. */
+  noteTurn({ key, value }): void {
+    const { state } = this.lanes.get(key.replace(/turns\/.*/, 'state')) ?? {}
+    if (state?.earlier?.judge !== undefined && JSON.parse(value).passed !== undefined) this.lift()
+  }
+
   /** Refuses the target of a lane. @param knownMs Until then, another release may confirm its values in good faith. */
   refuse({ good, target }, atMs = now(), knownMs = atMs): void {
     const news = target.filter((value) => !this.confirmed.has(value))

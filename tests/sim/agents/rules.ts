@@ -45,6 +45,7 @@ export class Rules {
     for (const { node, prevNode } of events.filter((event) => event?.node !== undefined)) {
       if (node.key.startsWith('/app/') && !node.key.includes('/_')) this.#noteChange(node, prevNode, author)
       else if (/^\/_rollouts\/.*\/state$/.test(node.key)) this.#noteState(node.key, node.value, author)
+      else if (node.key.includes('/turns/') && node.value) this.#ledgers[node.key.split('/')[2]].noteTurn(node)
     }
   }
 
@@ -278,9 +279,7 @@ export class Rules {
     )
     if (author.startsWith('rollout')) this.#see('operator')
     if (state.isAccepted) this.#see(`${group} is forced`)
-    // An operator has decided, or the change has now passed where it had failed.
-    if (author.startsWith('rollout') || (state.earlier?.judge !== undefined && state.rollCall !== undefined))
-      ledger.lift()
+    if (author.startsWith('rollout')) ledger.lift()
     if (!ledger.noteState(key, state, read)) return
     const { good, target } = ledger.lanes.get(key)
     const news = target.filter((value) => !good.includes(value))

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
-import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
-import { ApiError } from '../../../src/client/errors.ts'
+import { ApiError } from '../../src/client/errors.ts'
+import { withRetry } from '../../src/client/with-retry.ts'
 
 const UNAVAILABLE = new ApiError(503, 0, 'no leader', '', 0)
 

@@ -1,6 +1,7 @@
 /** Retries a request until the signal aborts, so that a leader election does not fail it. */
-import { ClientError } from '../../client/errors.ts'
-import { pause } from '../../platform/backoff.ts'
+
+import { pause } from '../platform/backoff.ts'
+import { ClientError } from './errors.ts'
 
 const PAUSE_MS = 200
 

@@ -4,9 +4,12 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { beginRound, coordinatorStep, isNewerThanTarget, participantStep } from '../../src/rollout/decide.ts'
-import { cohortKeysOf, parseCohort } from '../../src/rollout/records.ts'
+import { CoordinatorMachine } from '../../src/rollout/coordinator.ts'
+import { needsNewRound } from '../../src/rollout/new-round.ts'
+import { cohortKeysOf, isRoundActive, parseCohort } from '../../src/rollout/records.ts'
+import { slotStep } from '../../src/rollout/slot.ts'
 import { statusOf } from '../../src/rollout/status.ts'
+import { beginRound } from '../../src/rollout/writes.ts'
 import { cases } from '../support/search.ts'
 
 const LANE = '/_rollouts/web/1'
@@ -24,23 +27,20 @@ class World {
   /** How many copies have begun each round. */
   tried = new Map()
   born = 0
+  nowMs = 0
   /** Parsed once for each state of the keys. */
   #lane
 
   get lane() {
-    this.#lane ??= parseCohort(LANE, this.keys.values())
+    this.#lane ??= { ...parseCohort(LANE, this.keys.values()), versions: new Map() }
     return this.#lane
   }
 
   commit({ conditions = [], changes }) {
-    const holds = ({ key, prevExist, prevIndex, prevValue, action }) => {
+    const holds = ({ key, prevExist, prevIndex, action }) => {
       const now = this.keys.get(key)
       if (now === undefined) return !prevExist && prevIndex === undefined && action !== 'delete'
-      return (
-        prevExist !== false &&
-        (prevIndex ?? now.modifiedIndex) === now.modifiedIndex &&
-        (prevValue ?? now.value) === now.value
-      )
+      return prevExist !== false && (prevIndex ?? now.modifiedIndex) === now.modifiedIndex
     }
     if (![...conditions, ...changes].every(holds)) return false
     const before = this.lane.state
@@ -70,7 +70,13 @@ class World {
   join() {
     const id = `c${this.born++}`
     if (this.copies.length < COPIES_MAX)
-      this.copies.push({ id, report: { name: id }, lane: this.lane, newest: this.newest })
+      this.copies.push({
+        id,
+        report: { name: id },
+        lane: this.lane,
+        newest: this.newest,
+        machine: new CoordinatorMachine(SHARE),
+      })
   }
 
   die(copy) {
@@ -97,28 +103,32 @@ class World {
     if (this.late.length > 0) this.commit(this.late.shift())
   }
 
-  lead({ lane, newest }, isLate) {
-    const decision = isNewerThanTarget(lane, newest)
+  lead({ lane, newest, machine }, isLate) {
+    const settings = { id: newest.id, values: new Map() }
+    this.nowMs += 20
+    const decision = needsNewRound({ cohort: lane, others: [], settings, index: newest.index }, 0)
       ? beginRound(lane, { paths: [], live: [], good: lane.state?.good ?? newest, target: newest })
-      : coordinatorStep(lane, SHARE)
+      : machine.step(lane, lane.state, [], this.nowMs)?.txn
     if (decision !== undefined && isLate) this.late.push(decision)
     else if (decision !== undefined) this.commit(decision)
   }
 
   act(copy, isAnswerLost) {
     const reporting = (report) => ({ action: 'set', key: KEYS.report(copy.id), value: JSON.stringify(report) })
-    copy.report.runs ??= copy.lane.state?.good.id
-    const step = participantStep(copy.lane, copy.id, copy.report)
-    if (step?.kind === 'abort') copy.version = undefined
-    if (step?.kind !== 'write') return void this.commit({ changes: [reporting(copy.report)] })
-    const wasStopped = this.lane.state.failure !== undefined
-    const isMade = this.commit({ ...step.txn, changes: [...step.txn.changes, reporting(step.report)] })
-    if (!isMade || isAnswerLost || step.version === undefined) return
-    Object.assign(copy, { report: step.report, version: step.version })
-    const count = (this.tried.get(step.report.trying) ?? 0) + 1
-    this.tried.set(step.report.trying, count)
+    const { lane, id } = copy
+    const { state } = lane
+    Object.assign(copy.report, { runs: copy.report.runs ?? state?.good.id, heard: state?.rollCall ?? 0 })
+    if (!isRoundActive(state, copy.report.trying ?? 0)) copy.version = undefined
+    const step = state && slotStep(lane, state, id, copy.report, { isOnTrial: true, mayStop: () => 'with capacity' })
+    const report = step?.name === 'take' ? { ...copy.report, trying: state.round, refused: undefined } : copy.report
+    const wasStopped = this.lane.state?.phase === 'stopped'
+    const isMade = this.commit({ ...step?.txn, changes: [...(step?.txn.changes ?? []), reporting(report)] })
+    if (!isMade || isAnswerLost || step?.name !== 'take') return
+    Object.assign(copy, { report, version: state.target.id })
+    const count = (this.tried.get(report.trying) ?? 0) + 1
+    this.tried.set(report.trying, count)
     check(!wasStopped, 'a copy took a change that had been stopped')
-    check(count === 1 || step.version.startsWith('good'), 'a bad version reached a second copy')
+    check(count === 1 || copy.version.startsWith('good'), 'a bad version reached a second copy')
   }
 
   /** A trial ends, or the way back from one. */
@@ -132,7 +142,8 @@ class World {
 
   /** Without faults, until nothing is left to do. */
   settle() {
-    for (let pass = 0; pass < 80; pass += 1) {
+    for (let pass = 0; pass < 120; pass += 1) {
+      this.nowMs += 200
       while (this.late.length > 0) this.deliver()
       for (const copy of this.copies) for (const step of ['see', 'read', 'lead', 'act', 'work']) this[step](copy)
     }
@@ -188,7 +199,11 @@ test('an update slot that was taken late is not revoked by a coordinator that sa
   world.settle()
   world.change('bad')
   const [first, lead] = world.copies
-  for (const step of ['read', 'see', 'lead', 'see', 'lead']) world[step](lead)
+  world.read(lead)
+  while (world.lane.slots.size === 0 && world.nowMs < 60_000) {
+    for (const step of ['see', 'act']) for (const copy of world.copies) world[step](copy)
+    world.lead(lead)
+  }
   world.expire(first)
   for (const copy of world.copies) world.see(copy)
   world.act(first)

@@ -1,0 +1,62 @@
+/** Builds the stored keys of a cohort from a short description, and parses them as an agent does. */
+import { cohortKeysOf, parseCohort } from '../../src/rollout/records.ts'
+import { settingsOf } from '../../src/rollout/settings.ts'
+
+export const [OLD, NEW, NEWER] = ['old', 'new', 'newer'].map((value) =>
+  settingsOf(new Map([['/app', [['/app/key', value]]]])),
+)
+export const ROUND = 5
+export const STATE_INDEX = 100
+export const FAILURE = { copy: '0', reason: 'it exited' }
+export const CONFIRMED = { good: { id: NEW.id, index: 2 } }
+
+const serving = (isServing: boolean) => ({ traffic: { isServing } })
+const DOWN = { ...serving(false), unhealthy: 'it exited' }
+/** A letter for each participant. It runs the old version unless `runs` differs. */
+const REPORTS = {
+  O: serving(true),
+  N: { ...serving(true), runs: NEW.id },
+  /** Drained by an operator. */
+  o: serving(false),
+  n: { ...serving(false), runs: NEW.id },
+  /** Under `muster env`. */
+  E: {},
+  s: { ...serving(false), isStarting: true, isProtected: true },
+  /** Restarted a moment ago, without a check. */
+  p: { ...serving(true), isProtected: true },
+  t: { ...serving(false), trying: ROUND },
+  /** Killed, so it does not answer a roll call. */
+  k: { ...serving(true), heard: -1 },
+  /** An agent of 1.3.0. */
+  V: { ...serving(true), heard: undefined },
+  x: DOWN,
+  a: { ...DOWN, abstains: NEW.id },
+  /** Has just failed, with the old or the new version. */
+  f: { ...DOWN, fails: 'old', isProtected: true },
+  F: { ...serving(false), runs: NEW.id, fails: 'new', trying: ROUND },
+}
+
+export function cohortOf(letters: string, { state = {}, slots = {}, size = 0, minHealthy = 0.5, name = '1' } = {}) {
+  const directory = `/_rollouts/web/${name}`
+  const keys = cohortKeysOf(directory)
+  const versions = { good: { id: OLD.id, index: 1 }, target: { id: NEW.id, index: 2 } }
+  const stored = { paths: ['/app'], live: [], round: ROUND, ...versions, ...state }
+  const reports = [...letters].map((letter, at) => {
+    const { traffic, ...rest } = REPORTS[letter]
+    const report = { name: `${at}`, runs: OLD.id, heard: stored.rollCall ?? 0, ...rest }
+    return [keys.report(`${at}`), { ...report, traffic: traffic && { ...traffic, minHealthy, restarts: true } }]
+  })
+  const turns = Object.entries(slots).map(([id, slot]) => [keys.slot(id), { name: id, round: ROUND, ...slot }])
+  const files = [[keys.state, stored], [keys.size, size], ...reports, ...turns].map(([path, record]) => ({
+    path,
+    value: JSON.stringify(record),
+    modifiedIndex: STATE_INDEX,
+  }))
+  return { ...parseCohort(directory, files), versions: new Map([OLD, NEW, NEWER].map((one) => [one.id, one])) }
+}
+
+/** The state after a transaction. */
+export function stateAfter({ changes }) {
+  const written = changes.filter(({ key }) => key.endsWith('/1/state')).map(({ key, value }) => ({ path: key, value }))
+  return parseCohort('/_rollouts/web/1', written).state
+}
