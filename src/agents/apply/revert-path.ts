@@ -8,11 +8,10 @@ import { isForbidden } from '../../client/errors.ts'
 import { readStoredDocument, type StoredDocument } from '../../client/keys/document.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import type { ChangeJson } from '../../client/keys/node.ts'
+import { pastEvents } from '../../client/keys/past-events.ts'
 import { eventIndexOf } from '../../client/watch/watch.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
-
-const PAGE_EVENTS_MAX = 1000
 
 /** @param newest The change that `newestChange` found at the path. @throws RangeError; ClientError. */
 export async function checkRevertPath(
@@ -48,7 +47,7 @@ async function describeLaterChange(client: Keys, path: string, index: number): P
   // List before reading the history, so that the history has every write that the listing shows.
   const { root, shapeIndexes } = await listIfPermitted(client, path)
   const written = new Set<string | undefined>()
-  for await (const event of eventsAfter(client, path, index)) {
+  for await (const event of pastEvents(client, path, { after: index })) {
     const { node, prevNode } = event
     written.add(node.key)
     if (node.expiration === undefined || prevNode === undefined || prevNode.expiration !== undefined) continue
@@ -63,7 +62,7 @@ async function describeLaterChange(client: Keys, path: string, index: number): P
   }
   for (const [directory, modifiedIndex] of shapeIndexes) {
     const key = shapeKey(directory)
-    for await (const event of modifiedIndex > index ? eventsAfter(client, key, index) : []) {
+    for await (const event of modifiedIndex > index ? pastEvents(client, key, { after: index }) : []) {
       const found = keysWithChangedType(key, event.prevNode?.value, event.node.value).find((one) => isWithin(path, one))
       if (found !== undefined) return `${found} got another type at index ${eventIndexOf(event)}`
     }
@@ -83,16 +82,4 @@ async function listIfPermitted(client: Keys, path: string): Promise<Pick<StoredD
 
 function keysWithChangedType(key: string, before: string | undefined, after: string | undefined): string[] {
   return [...retypedPaths(decodeShape(before), decodeShape(after), parentOf(key))]
-}
-
-async function* eventsAfter(client: Keys, path: string, index: number): AsyncGenerator<ChangeJson, void, void> {
-  for (let before: number | undefined, limit = 1, more = true; more; limit = PAGE_EVENTS_MAX) {
-    const page = await client.history(path, { before, limit, quorum: true })
-    for (const event of page.events) {
-      before = eventIndexOf(event)
-      if (before <= index) return
-      yield event
-    }
-    more = page.more
-  }
 }

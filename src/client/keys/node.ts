@@ -37,6 +37,10 @@ export interface ChangeJson extends EventJson {
   readonly removed?: readonly { readonly key: string; readonly value?: string; readonly dir?: boolean }[]
 }
 
+export function eventIndexOf({ node }: EventJson): number {
+  return node.modifiedIndex ?? 0
+}
+
 /** Strips an event down to the fields of the v2 API. */
 export function withoutMetadata({ action, node, prevNode }: EventJson): EventJson {
   return prevNode === undefined ? { action, node } : { action, node, prevNode }

@@ -6,7 +6,7 @@
  */
 import { posix } from 'node:path'
 import { ApiError, ClientError } from '../errors.ts'
-import { type ChangeJson, type EventJson, withoutMetadata } from '../keys/node.ts'
+import { type ChangeJson, type EventJson, eventIndexOf, withoutMetadata } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
 import { requireTimerMs } from '../options.ts'
@@ -16,6 +16,8 @@ import { type Position, WatchedHistory } from './history.ts'
 import { POLL_MS_DEFAULT, pollOnce } from './poll.ts'
 import { PollTimeout } from './poll-timeout.ts'
 import { NoStreams, type StreamOptions, streamOnce, type WatchUpdate } from './stream.ts'
+
+export { eventIndexOf }
 
 export interface WatchOptions {
   /** Also watch everything below the key. Hidden keys below it are left out, as servers do for live watchers. */
@@ -178,10 +180,6 @@ function reportLag(http: Http, path: string, { events, index: storeIndex }: Watc
   if (http.settings.hooks.watchLag === undefined) return
   for (const index of events.map(eventIndexOf))
     http.callHook('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
-}
-
-export function eventIndexOf({ node }: EventJson): number {
-  return node.modifiedIndex ?? 0
 }
 
 /** The current store position, from a HEAD request that needs only read permission on the key. */
