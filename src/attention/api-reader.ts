@@ -2,7 +2,12 @@
  * Reads a member's public API for the checks behind the "needs attention" list. The CLI and the console each supply their own HTTP client.
  */
 import type { TokenJson } from '../api.ts'
+import type { NodeJson } from '../client/keys/node.ts'
+import type { HistorySource } from '../client/keys/past-events.ts'
 import { type MetricSample, parseMetric } from './metric-samples.ts'
+
+/** The deadline for all reads of one report together. Anything not read by then is reported as unchecked. */
+export const TIMEOUT_MS = 5_000
 
 /** Sends a GET. Rejects only if there is no response. @param target Path and query, with a leading slash. */
 export type HttpGet = (
@@ -45,7 +50,7 @@ const REASONS: Readonly<Record<number, string>> = {
   404: 'this server does not report them',
 }
 
-export class ApiReader {
+export class ApiReader implements HistorySource {
   readonly nowMs: number
   readonly #get: HttpGet
   readonly #signal: AbortSignal
@@ -80,11 +85,26 @@ export class ApiReader {
     return parseMetric(await this.#metrics, name)
   }
 
+  /** It never asks for a quorum, because the list is needed most when the cluster has none. */
+  history: HistorySource['history'] = async (key, { before, limit }) => {
+    const query = new URLSearchParams({ key, limit: `${limit}`, ...(before !== undefined && { before: `${before}` }) })
+    return JSON.parse(await this.#text(`/muster/v1/history?${query}`))
+  }
+
+  peek: HistorySource['peek'] = async (path) => {
+    const node = (await this.getJson<{ readonly node: NodeJson }>(keysTarget(path), 404))?.node
+    return node && { ttlSeconds: node.expiration === undefined ? undefined : (node.ttl ?? 0) }
+  }
+
   async #text(target: string): Promise<string> {
     const { status, text } = await this.#get(target, this.#signal).catch(() => ({ status: 0, text: '' }))
     if (status !== 200) throw new ReadError(status)
     return text
   }
+}
+
+export function keysTarget(path: string): string {
+  return `/v2/keys${path.split('/').map(encodeURIComponent).join('/')}`
 }
 
 function loginOf({ enabled, token, roles = [] }: CurrentUserJson): LoginInfo {

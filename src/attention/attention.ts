@@ -1,6 +1,6 @@
 /** Builds the list of problems that need attention, beyond the members' own alarms, for `muster status` and the console. */
 
-import { ApiReader, type HttpGet, ReadError } from './api-reader.ts'
+import { ApiReader, type HttpGet, ReadError, TIMEOUT_MS } from './api-reader.ts'
 import { checkCluster } from './cluster.ts'
 import type { AttentionItem, AttentionTopic, CheckFinding } from './item.ts'
 import { checkRollouts } from './rollouts.ts'
@@ -12,8 +12,6 @@ import { checkTokens } from './tokens.ts'
  * counted.
  */
 export const ITEMS_MAX = 10
-/** The deadline for all reads together. Anything not read by then is reported as unchecked. */
-const TIMEOUT_MS = 5_000
 
 export interface AttentionReport {
   /** Critical items come first. */

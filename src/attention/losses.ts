@@ -7,19 +7,20 @@
 import { isCrashed } from '../catalog/crash.ts'
 import { metaDirectory, UNCONFIRMED_SUFFIX } from '../catalog/layouts/services.ts'
 import { parseRecord } from '../catalog/record.ts'
+import type { ChangeJson } from '../client/keys/node.ts'
 import type { ApiReader } from './api-reader.ts'
+import { type AttentionItem, type CheckFinding, formatRoughDuration, pluralize } from './item.ts'
 
 export const SERVICES_DIR = '/services'
 /** How many recent events are read: address changes across all services, and record changes per service. Older losses are not reported. */
 const EVENTS_MAX = { addresses: 2000, records: 50 } as const
 
-/** The fields of a `/muster/v1/history` event that are used here. */
-interface HistoryEventJson {
-  readonly action: string
-  readonly time?: string
-  readonly node: { readonly key?: string; readonly value?: string; readonly dir?: boolean }
-  readonly prevNode?: { readonly value?: string; readonly expiration?: string }
-}
+/** The most services, and the most groups, that are searched in the history one by one. The rest are reported as unchecked. */
+export const SEARCHES_MAX = 100
+/** No new search starts after this much time, because each search may read the member's whole history. */
+const SEARCH_MS_MAX = 1000
+/** This many crashes in an hour are reported even while all instances are up. */
+export const CRASH_LOOP_MIN = 3
 
 /** One change of an instance's address or record. */
 export interface InstanceChange {
@@ -33,14 +34,14 @@ export interface InstanceChange {
 
 /** Address changes grouped by service, newest first. */
 export async function readAddressChanges(api: ApiReader): Promise<ReadonlyMap<string, readonly InstanceChange[]>> {
-  const events = await readHistory(api, SERVICES_DIR, EVENTS_MAX.addresses)
+  const { events } = await api.history(SERVICES_DIR, { limit: EVENTS_MAX.addresses })
   const changes = events.filter(({ node }) => node.dir !== true).map(changeOf)
   return Map.groupBy(changes, ({ service }) => service)
 }
 
 /** Record changes, newest first. Records are hidden keys, so each service needs a separate search. */
 export async function readRecordChanges(api: ApiReader, service: string): Promise<readonly InstanceChange[]> {
-  const events = await readHistory(api, metaDirectory(SERVICES_DIR, service), EVENTS_MAX.records)
+  const { events } = await api.history(metaDirectory(SERVICES_DIR, service), { limit: EVENTS_MAX.records })
   return events.flatMap((event): InstanceChange | [] => {
     const change = { ...changeOf(event), service }
     const record = parseRecord(service, change.id, event.node.value ?? event.prevNode?.value ?? '')
@@ -62,13 +63,29 @@ export function unrecoveredLosses(changes: readonly InstanceChange[]): readonly 
     .filter(isLoss)
 }
 
-async function readHistory(api: ApiReader, key: string, limit: number): Promise<readonly HistoryEventJson[]> {
-  const query = new URLSearchParams({ key, limit: `${limit}` })
-  const page = await api.getJson<{ events: readonly HistoryEventJson[] }>(`/muster/v1/history?${query}`)
-  return page?.events ?? []
+/** Searches the history for one candidate at a time, within the limits. @param noun What a candidate is. */
+export async function* searchEach<Candidate>(
+  candidates: readonly Candidate[],
+  noun: string,
+  search: (candidate: Candidate) => Promise<AttentionItem | undefined>,
+): AsyncGenerator<CheckFinding> {
+  const endMs = performance.now() + SEARCH_MS_MAX
+  for (const [searchedCount, candidate] of candidates.entries()) {
+    if (searchedCount === SEARCHES_MAX || performance.now() > endMs) {
+      yield { unchecked: `past crashes of ${pluralize(candidates.length - searchedCount, noun)} (too many to look up)` }
+      return
+    }
+    const item = await search(candidate)
+    if (item !== undefined) yield item
+  }
 }
 
-function changeOf({ action, node: { key = '', value }, prevNode, time }: HistoryEventJson): InstanceChange {
+export function lossText({ id, kind, atMs, reason }: InstanceChange, nowMs: number): string {
+  const why = reason ?? 'its agent was killed, or cannot reach the cluster or log in'
+  return `${id} ${kind} ${formatRoughDuration(nowMs - atMs)} ago: ${why}`
+}
+
+function changeOf({ action, node: { key = '', value }, prevNode, time }: ChangeJson): InstanceChange {
   const slash = key.lastIndexOf('/')
   return {
     service: key.slice(SERVICES_DIR.length + 1, slash),

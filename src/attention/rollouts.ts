@@ -1,21 +1,31 @@
 /**
- * Finds rollouts that have stopped or are stuck, and groups with unhealthy participants.
+ * Finds rollouts that have stopped or are stuck, and groups with unhealthy or lost participants.
  *
  * A participant ("copy" in messages) is one instance in a rollout group. A cohort is the participants of a group that follow the same
  * paths.
  */
-import { failureIn } from '../rollout/failure.ts'
-import { type Cohort, cohortsInListing, groupOf, ROLLOUTS_DIR } from '../rollout/records.ts'
-import { NONE_HEALTHY, progressText, type RolloutStatus, statusesOf } from '../rollout/status.ts'
-import type { ApiReader } from './api-reader.ts'
+import { cohortsInListing, groupOf, ROLLOUTS_DIR } from '../rollout/records.ts'
+import { NONE_HEALTHY, progressText, type RolloutStatus } from '../rollout/status.ts'
+import { type ApiReader, keysTarget, ReadError } from './api-reader.ts'
 import { groupsNamedIn } from './groups.ts'
-import { type AttentionItem, type CheckFinding, formatRoughDuration, MINUTE_MS, suggestStep } from './item.ts'
+import {
+  type AttentionItem,
+  type CheckFinding,
+  formatRoughDuration,
+  MINUTE_MS,
+  pluralize,
+  suggestStep,
+} from './item.ts'
 import { readServiceCounts } from './services.ts'
+import { readSinceGood, rolloutsOf, type SinceGood } from './since-good.ts'
+import { checkWorkers } from './workers.ts'
 
 /** Matches the timeout of `muster apply --wait`. */
 const ROLLOUT_MS_MAX = 30 * MINUTE_MS
 /** The most groups that are read individually for a user who may not list all groups. The rest are reported as unchecked. */
 const OWN_GROUPS_MAX = 20
+/** Further authors of a stopped rollout's changes are left to `muster rollout status`. */
+const AUTHORS_MAX = 5
 
 export async function* checkRollouts(api: ApiReader): AsyncGenerator<CheckFinding> {
   const login = await api.currentLogin()
@@ -24,42 +34,60 @@ export async function* checkRollouts(api: ApiReader): AsyncGenerator<CheckFindin
   if (login === undefined || login.canReadAll || login.readPatterns.some(coversAll))
     return yield* checkDirectory(api, ROLLOUTS_DIR)
   const groups = groupsNamedIn(login.readPatterns).slice(0, OWN_GROUPS_MAX)
-  for (const group of groups) yield* checkDirectory(api, `${ROLLOUTS_DIR}/${encodeURIComponent(group)}`)
+  for (const group of groups) yield* checkDirectory(api, `${ROLLOUTS_DIR}/${group}`)
   yield { unchecked: `${groups.length === 0 ? 'rollouts' : 'other rollouts'} (you may not read ${ROLLOUTS_DIR}/*)` }
 }
 
-async function* checkDirectory(api: ApiReader, directory: string): AsyncGenerator<AttentionItem> {
-  const listing = await api.getJson<{ node: object }>(`/v2/keys${directory}/?recursive=true`, 404)
-  // A failing check of `muster run` shows in its service and in its group. It is listed once, for the service.
+async function* checkDirectory(api: ApiReader, directory: string): AsyncGenerator<CheckFinding> {
+  const listing = await api.getJson<{ node: object }>(`${keysTarget(directory)}/?recursive=true`, 404)
+  const cohorts = cohortsInListing(listing?.node ?? {})
+  // A failing check or a crash under `muster run` shows in its service and in its group. It is listed once, for the service.
   const services = await readServiceCounts(api).catch(() => [])
-  const groupsWithFailingService = new Set(
-    services.filter(({ critical }) => critical > 0).map(({ name }) => name.replaceAll('/', '.')),
-  )
-  for (const [group, cohorts] of Map.groupBy(cohortsInListing(listing?.node ?? {}), groupOf)) {
-    const statuses = statusesOf(cohorts)
+  const criticalByService = new Map(services.map(({ name, critical }) => [name.replaceAll('/', '.'), critical]))
+  const rollouts = rolloutsOf(cohorts)
+  const sinceGood = await readSinceGood(api, rollouts)
+  const listed = new Set<string>()
+  for (const [group, own] of Map.groupBy(rollouts, ({ status }) => status.group)) {
     // Report one item per group, because a rejected change stops all cohorts of the group.
     const [item] = [
-      ...statuses.flatMap((status) => stoppedItem(status, cohorts) ?? []),
-      ...statuses.flatMap((status) => warningItem(status, groupsWithFailingService.has(group), api.nowMs) ?? []),
+      ...own.flatMap((rollout) => stoppedItem(rollout.status, sinceGood.get(rollout)) ?? []),
+      ...own.flatMap(({ status }) => warningItem(status, Boolean(criticalByService.get(group)), api.nowMs) ?? []),
     ]
-    if (item !== undefined) yield item
+    if (item === undefined) continue
+    listed.add(group)
+    yield item
+  }
+  const workers = cohorts.filter((cohort) => !listed.has(groupOf(cohort)) && !criticalByService.has(groupOf(cohort)))
+  try {
+    yield* checkWorkers(api, directory, workers)
+  } catch (error) {
+    if (!(error instanceof ReadError)) throw error
+    yield { unchecked: `past crashes of workers (${error.message})` }
   }
 }
 
-function stoppedItem({ group, failure, target }: RolloutStatus, cohorts: readonly Cohort[]): AttentionItem | undefined {
+/** @param sinceGood Undefined if a full store has stopped the rollout. Neither a revert nor a retry would help then. */
+function stoppedItem({ group, failure }: RolloutStatus, sinceGood: SinceGood | undefined): AttentionItem | undefined {
   if (failure === undefined) return undefined
-  const steps = [suggestStep('See each copy', 'rollout status', group)]
-  // No failure is recorded if a full store stopped the rollout. Neither command would help in that case.
-  const rejection = cohorts.map(failureIn).find(Boolean)
-  if (rejection !== undefined) {
-    const { change, since } = rejection.version ?? target
-    // `since` is set if this version also contains part of an earlier, unconfirmed change, which may be the one at fault.
-    if (change !== undefined && since === undefined)
-      steps.push(suggestStep('Take the change back', 'revert', `${change.index}`))
-    steps.push(suggestStep('If the change was not at fault', 'rollout retry', group))
-  }
+  const steps = [suggestStep('See each copy and each change', 'rollout status', group)]
+  if (sinceGood?.revert !== undefined)
+    steps.push({ text: 'Take back all changes since the last good version', command: sinceGood.revert })
+  if (sinceGood !== undefined) steps.push(suggestStep('If no change was at fault', 'rollout retry', group))
   const text = `The rollout of ${group} has stopped at ${failure.copy}: ${failure.reason}`
-  return { topic: 'rollout', name: group, severity: 'critical', text, steps }
+  return {
+    topic: 'rollout',
+    name: group,
+    severity: 'critical',
+    text: sinceGood === undefined ? text : `${text}. ${sinceGoodText(sinceGood)}`,
+    steps,
+  }
+}
+
+function sinceGoodText({ changes, omitted, notice }: SinceGood): string {
+  const authors = [...new Set(changes.map(({ author = 'an unknown author' }) => author))]
+  const others = authors.length > AUTHORS_MAX || omitted > 0 ? ' and maybe others' : ''
+  const count = `${pluralize(changes.length + omitted, 'change')} by ${authors.slice(0, AUTHORS_MAX).join(', ')}${others}`
+  return `Since the last good version: ${[changes.length > 0 && count, notice].filter(Boolean).join('; ')}`
 }
 
 function warningItem(status: RolloutStatus, isReportedAsService: boolean, nowMs: number): AttentionItem | undefined {

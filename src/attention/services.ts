@@ -4,24 +4,21 @@
  */
 import { metaDirectory, serviceDirectory } from '../catalog/layouts/services.ts'
 import { type ApiReader, ReadError } from './api-reader.ts'
-import { type AttentionItem, type CheckFinding, formatRoughDuration, HOUR_MS, pluralize, suggestStep } from './item.ts'
+import { type AttentionItem, type CheckFinding, HOUR_MS, pluralize, suggestStep } from './item.ts'
 import {
+  CRASH_LOOP_MIN,
   type InstanceChange,
   isLoss,
+  lossText,
   readAddressChanges,
   readRecordChanges,
   SERVICES_DIR,
+  searchEach,
   unrecoveredLosses,
 } from './losses.ts'
 
 /** The list of health checks is not requested if the counts show that it has more entries than this. */
 const CHECKS_MAX = 5000
-/** The most services whose records are searched in the history. The rest are reported as unchecked. */
-export const SEARCHES_MAX = 100
-/** No new search starts after this much time, because each search may read the member's whole history. */
-const SEARCH_MS_MAX = 1000
-/** This many crashes in an hour are reported even while all instances are up. */
-const CRASH_LOOP_MIN = 3
 
 interface ServiceCounts {
   readonly name: string
@@ -157,22 +154,10 @@ async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]):
     if (item === undefined) undecided.push(candidate)
     else yield item
   }
-  yield* searchRecords(api, undecided)
-}
-
-/** An agent deletes the address both after a crash and after a clean stop. Only the instance record distinguishes the two. */
-async function* searchRecords(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
-  const endMs = performance.now() + SEARCH_MS_MAX
-  for (const [searchedCount, service] of services.entries()) {
-    if (searchedCount === SEARCHES_MAX || performance.now() > endMs) {
-      yield {
-        unchecked: `past crashes of ${pluralize(services.length - searchedCount, 'service')} (too many to look up)`,
-      }
-      return
-    }
-    const item = lossItem(service, await readRecordChanges(api, service.name), api.nowMs)
-    if (item !== undefined) yield item
-  }
+  // An agent deletes the address both after a crash and after a clean stop. Only the instance record distinguishes the two.
+  yield* searchEach(undecided, 'service', async (service) =>
+    lossItem(service, await readRecordChanges(api, service.name), nowMs),
+  )
 }
 
 function lossItem(
@@ -205,9 +190,4 @@ function lossItem(
     return warning(`has crashed at least ${crashes.length} times`, crashes[0])
   const lost = unrecoveredLosses(recent)
   return lost[0] && warning(`has lost ${pluralize(lost.length, 'instance')}`, lost[0])
-}
-
-function lossText({ id, kind, atMs, reason }: InstanceChange, nowMs: number): string {
-  const why = reason ?? 'its agent was killed, or cannot reach the cluster or log in'
-  return `${id} ${kind} ${formatRoughDuration(nowMs - atMs)} ago: ${why}`
 }

@@ -134,11 +134,17 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/attention/',
-    values: ['src/platform/expiry.ts', 'src/catalog/', 'src/rollout/'],
+    values: [
+      'src/platform/expiry.ts',
+      'src/catalog/',
+      'src/document/',
+      'src/rollout/',
+      ...['node', 'past-events', 'newest-change'].map((file) => `src/client/keys/${file}.ts`),
+    ],
     types: ['src/api.ts'],
     node: [],
     packages: [],
-    says: 'attention/ imports catalog/ and rollout/, and nothing of Node.js: the tool and the console share it',
+    says: 'attention/ imports catalog/, document/, rollout/ and the searches of the history, and nothing of Node.js: the tool and the console share it',
   },
   {
     folder: 'src/agents/',
