@@ -7,19 +7,20 @@
 import type { Command } from 'commander'
 import { checkFreshness } from '../../../src/agents/rollout/freshness.ts'
 import { readCohorts } from '../../../src/agents/rollout/version-reader.ts'
+import { keysText, readSinceGood, rolloutsOf, type SinceGood } from '../../../src/attention/since-good.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { TxnError } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { failureIn } from '../../../src/rollout/failure.ts'
-import { type Cohort, phaseOf, type RolloutState, type Version } from '../../../src/rollout/records.ts'
-import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
-import { beginRound, combineTxns, type RolloutTxn, retryRound } from '../../../src/rollout/writes.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
+import { beginRound, combineTxns, failureIn, type RolloutTxn, retryRound } from '../../../src/rollout/decide.ts'
+import type { ChangeInfo, Cohort, RolloutState, Version } from '../../../src/rollout/records.ts'
+import { progressText, type RolloutStatus, shortId, statusOf } from '../../../src/rollout/status.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { formatTable } from '../cli/output.ts'
 import { parseGroupName } from './group-name.ts'
-import { EXIT_ROLLOUT_FAILED, formatTime, printLines, withClient } from './shared.ts'
+import { EXIT_ROLLOUT_FAILED, formatTime, pluralize, printLines, withClient } from './shared.ts'
 
 /**
  * The coordinator needs time to notice a change, and its writes may conflict with ours. Every `restartEvery` attempts, `accept` restarts
@@ -36,6 +37,8 @@ Examples:
   muster rollout retry web`
 
 const STATUS_HELP = `
+A stopped rollout lists all changes since the last good version, and the command that takes them back.
+
 Exit status: 0 no rollout has stopped; 1 failed, or GROUP has no copy; 2 usage error; 5 a rollout has stopped.
 
 Examples:
@@ -84,10 +87,15 @@ export function addRollout(program: Command): void {
 }
 
 async function showStatus(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
-  const cohorts: Cohort[] = []
-  for (const cohort of await readCohorts(client, group))
-    cohorts.push(cohort.reports.size === 0 ? cohort : await checkFreshness(client, cohort))
-  const statuses = statusesOf(cohorts)
+  const cohorts = await readCohorts(client, group)
+  const checked = await checkFreshness(
+    client,
+    cohorts.filter(({ reports }) => reports.size > 0),
+  )
+  const byDirectory = new Map(checked.map((cohort) => [cohort.directory, cohort]))
+  const rollouts = rolloutsOf(cohorts.map((cohort) => byDirectory.get(cohort.directory) ?? cohort))
+  const sinceGood = await readSinceGood(client, rollouts)
+  const statuses = rollouts.map((rollout) => ({ ...rollout.status, sinceGood: sinceGood.get(rollout) }))
   if (statuses.length === 0) {
     printNotice(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
     return group === undefined ? EXIT.done : EXIT.failed
@@ -96,13 +104,15 @@ async function showStatus(client: ClusterClient, group: string | undefined, isJs
   return statuses.some(({ phase }) => phase === 'stopped') ? EXIT_ROLLOUT_FAILED : EXIT.done
 }
 
-function formatStatus(status: RolloutStatus): string {
-  const { group, paths, phase, target, good, failure, copies } = status
+function formatStatus(status: RolloutStatus & { readonly sinceGood: SinceGood | undefined }): string {
+  const { group, paths, phase, target, good, failure, copies, sinceGood } = status
   const heading = [
     `${group} (${paths.join(' ')}): ${phase}, ${progressText(status)}`,
-    `  newest     ${versionText(target)}`,
+    // The newest change need not be the one that has stopped the rollout, so its author is listed with the others.
+    `  newest     ${sinceGood === undefined ? versionText(target) : shortId(target.id)}`,
     ...(good.id === target.id ? [] : [`  last good  ${versionText(good)}`]),
     ...(failure === undefined ? [] : [`  failed at  ${failure.copy}: ${failure.reason}`]),
+    ...(sinceGood === undefined ? [] : sinceGoodLines(sinceGood)),
   ]
   const rows = copies.map(({ name, version = '-', state, reason }) => [
     name,
@@ -113,11 +123,23 @@ function formatStatus(status: RolloutStatus): string {
   return [...heading.map((line) => printable(line)), '', table.trimEnd()].join('\n')
 }
 
+function sinceGoodLines({ changes, omitted, notice, revert }: SinceGood): readonly string[] {
+  return [
+    '',
+    'Changes since the last good version:',
+    ...changes.map((change) => `  ${[...changeFields(change), keysText(change)].join('  ')}`),
+    ...(omitted === 0 ? [] : [`  and ${pluralize(omitted, 'older change')}; see muster history`]),
+    ...(notice === undefined ? [] : [`  (${notice})`]),
+    ...(revert === undefined ? [] : [`To take them all back: ${commandLine(revert)}`]),
+  ]
+}
+
 function versionText({ id, change }: Version): string {
-  const { index, time, author, note } = change ?? {}
-  return [shortId(id), index && `index ${index}`, time && formatTime(time), author, note && `"${note}"`]
-    .filter(Boolean)
-    .join('  ')
+  return [shortId(id), ...(change ? changeFields(change) : [])].join('  ')
+}
+
+function changeFields({ index, time, author, note }: ChangeInfo): readonly unknown[] {
+  return [index && `index ${index}`, time && formatTime(time), author, note && `"${note}"`].filter(Boolean)
 }
 
 async function retryRollout(client: Keys, group: string): Promise<number> {
@@ -148,9 +170,7 @@ async function acceptNewest(client: ClusterClient, group: string): Promise<numbe
  */
 async function findAcceptableCohorts(client: ClusterClient, group: string): Promise<readonly Cohort[]> {
   for (let attempt = 1; attempt <= RETRY_LIMITS.max; attempt += 1) {
-    const cohorts = await Promise.all(
-      (await readCohorts(client, group)).map((cohort) => checkFreshness(client, cohort)),
-    )
+    const cohorts = await checkFreshness(client, await readCohorts(client, group))
     if (cohorts.every(({ seenIndex, reports }) => seenIndex >= 0 || reports.size === 0))
       return cohorts.filter((cohort) => cohort.seenIndex >= 0 && statusOf(cohort)?.phase !== 'done')
     // A round in progress may delay the rollout of the newest keys. A round that has just been restarted does not, so restart it.

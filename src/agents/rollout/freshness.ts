@@ -4,13 +4,11 @@
  */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
-import { ApiError } from '../../client/errors.ts'
 import type { TxnCondition } from '../../client/keys/changes.ts'
-import { newestChange } from '../../client/keys/newest-change.ts'
-import { eventIndexOf } from '../../client/watch/watch.ts'
+import { changesIn } from '../../client/keys/newest-change.ts'
+import { unlessDenied } from '../../client/keys/past-events.ts'
 import { type CohortScope, containsChanges, type KeyChanges } from '../../rollout/confirmed-values.ts'
-import { hasReadUpTo } from '../../rollout/outcome.ts'
-import { type Cohort, SEEN_SENTINEL } from '../../rollout/records.ts'
+import { type Cohort, type RolloutState, SEEN_SENTINEL } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
 import { DocumentSource } from '../feeds/document-source.ts'
 import { readSnapshot, type Snapshot } from '../feeds/feed.ts'
@@ -24,30 +22,27 @@ export interface CheckedCohort extends Cohort {
   readonly guards: readonly TxnCondition[]
 }
 
-/** Returns the cohort with `seenIndex` corrected. If the user may not read the keys, the coordinator's value is kept. @throws ClientError */
+/** Returns the cohorts with `seenIndex` corrected. If the user may not read the keys, the coordinator's value is kept. @throws ClientError */
 export async function checkFreshness(
   client: ClusterClient,
-  cohort: Cohort,
+  cohorts: readonly Cohort[],
   signal: AbortSignal = new AbortController().signal,
-): Promise<CheckedCohort> {
-  if (cohort.state === undefined) return { ...cohort, guards: [] }
-  const { paths, live, target } = cohort.state
-  try {
-    const read = await readPaths(client, paths, signal)
-    const guards = read.flatMap(([key, { missing, index }]) => (missing ? [] : { key, unchangedSince: index }))
-    if (cohort.seenIndex < 0 || matchesVersion(read, live, target.id)) return { ...cohort, guards }
-    // The participants may have different permissions than this user on a shape (the hidden key that records a document's lists, order and
-    // types). The history is conclusive, but searching it costs more.
-    for (const path of paths) {
-      const change = await newestChange(client, path, { except: live, signal })
-      if (change !== undefined && !hasReadUpTo(cohort, eventIndexOf(change)))
-        return { ...cohort, seenIndex: SEEN_SENTINEL.behind, guards }
-    }
-    return { ...cohort, guards }
-  } catch (error) {
-    if (error instanceof ApiError && [401, 403].includes(error.status)) return { ...cohort, guards: [] }
-    throw error
+): Promise<readonly CheckedCohort[]> {
+  const checked = cohorts.map((cohort) => ({ ...cohort, guards: [] as TxnCondition[] }))
+  const differing = []
+  for (const cohort of checked) {
+    const read = cohort.state && (await unlessDenied(readPaths(client, cohort.state.paths, signal)))
+    if (read === undefined) continue
+    const { paths, live, target } = cohort.state as RolloutState
+    cohort.guards = read.flatMap(([key, { missing, index }]) => (missing ? [] : { key, unchangedSince: index }))
+    if (cohort.seenIndex >= 0 && !matchesVersion(read, live, target.id))
+      differing.push({ cohort, paths, except: live, after: Math.max(cohort.seenIndex, target.index) })
   }
+  // The participants may have different permissions than this user on a shape (the hidden key that records a document's lists, order and
+  // types). The history is conclusive, but searching it costs more, so all cohorts share one search.
+  for await (const { scope } of changesIn(client, differing, { signal, onDenied() {} }))
+    Object.assign(scope.cohort, { seenIndex: SEEN_SENTINEL.behind })
+  return checked
 }
 
 /** Whether the store currently contains all of this change. @throws ClientError */

@@ -89,9 +89,7 @@ export async function awaitOtherRollouts(
     wasBusy = busy.length > 0
     if (wasBusy) busyMs = performance.now()
     if (wasBusy || hasJustFailed) continue
-    const checked = await Promise.all(
-      affected.map((cohort) => withRetry(() => checkFreshness(client, cohort, signal), signal)),
-    )
+    const checked = await withRetry(() => checkFreshness(client, affected, signal), signal)
     if (checked.every(({ seenIndex }) => seenIndex >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
       return checked.flatMap(({ guards }) => guards)
   }
