@@ -16,6 +16,9 @@ import {
   type ProgressOptions,
   type WaitOutcome,
 } from '../../../src/agents/rollout/progress.ts'
+import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
+import { lossText } from '../../../src/attention/losses.ts'
+import { type CopyChange, findLostGroups } from '../../../src/attention/lost-copies.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { Committed, TxnCondition } from '../../../src/client/keys/changes.ts'
@@ -23,6 +26,7 @@ import type { Keys } from '../../../src/client/keys/keys.ts'
 import { withRetry } from '../../../src/client/with-retry.ts'
 import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
 import { EXIT, formatError, printNotice } from '../cli/exit.ts'
@@ -100,13 +104,30 @@ export class RolloutWait {
     })
   }
 
+  /** Waits for the rollout of the last change below each path. @returns the exit status. */
+  async waitWithoutWrite(paths: readonly string[]): Promise<number> {
+    for (const prefix of paths) {
+      const exitStatus = await this.#waitForOutcome({ prefix })
+      if (exitStatus !== EXIT.done) return exitStatus
+    }
+    return EXIT.done
+  }
+
   async #waitForOutcome(applied: AppliedChange): Promise<number> {
     if (!this.isEnabled) return EXIT.done
     const client = this.#client
-    const outcome = await awaitOutcome(client, applied, this.#progressOptions(progressText)).catch((error: unknown) => {
-      throw explainPermissionError(error, this.#flags, 'The change is in the store')
-    })
-    const problem = reportOutcome(outcome, applied, this.#flags)
+    let losses: ReadonlyMap<string, CopyChange> = new Map()
+    const findLost: ProgressOptions['findLost'] = async (cohorts, isAffected) => {
+      losses = await findLostGroups(client, cohorts, isAffected)
+      return [...losses.keys()]
+    }
+    const outcome = await awaitOutcome(client, applied, { ...this.#progressOptions(progressText), findLost }).catch(
+      (error: unknown) => {
+        throw explainPermissionError(error, this.#flags, 'The change is in the store')
+      },
+    )
+    const loss = outcome.kind === 'noParticipants' ? losses.get(outcome.group) : undefined
+    const problem = loss === undefined ? reportOutcome(outcome, applied, this.#flags) : lostGroupText(loss, this.#flags)
     if (problem === undefined) return EXIT.done
     printNotice(problem)
     if (outcome.kind === 'failed' && this.#flags.revertOnFailure === true)
@@ -193,12 +214,22 @@ function reportOutcome(
     case 'blocked':
     case 'failed': {
       const { copy, reason } = outcome.failure
-      // The text after the colon is a check's output, which may quote values from the file.
-      const reasonText = values ? reason : reason.replace(/: .*/s, '; muster rollout status says more')
       const suffix = outcome.kind === 'blocked' ? '. This change may not be the cause, so it stays in the store' : ''
-      return `the rollout of ${outcome.group} has stopped at ${copy}: ${reasonText}${suffix}`
+      return `the rollout of ${outcome.group} has stopped at ${copy}: ${reasonText(reason, values)}${suffix}`
     }
   }
+}
+
+function lostGroupText({ reason, ...loss }: CopyChange, { values }: RolloutWaitFlags): string {
+  const group = loss.service
+  const last = lossText({ ...loss, reason: reason && reasonText(reason, values) }, Date.now())
+  const retire = commandLine(['muster', 'rm', '--recursive', `${ROLLOUTS_DIR}/${group}`])
+  return `the change is in the store, but no copy of ${group} is left to take it. ${last}. Start or reconnect the copies; if the group is retired, run ${retire}`
+}
+
+/** The text after the colon is a check's output, which may quote values from the file. */
+function reasonText(reason: string, showsValues: boolean): string {
+  return showsValues ? reason : reason.replace(/: .*/s, '; muster rollout status says more')
 }
 
 async function revertChange(client: Keys, { prefix, indexRange }: AppliedChange, group: string): Promise<void> {

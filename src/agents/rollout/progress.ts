@@ -66,6 +66,8 @@ export interface ProgressOptions {
   /** Ends the wait. */
   readonly signal: AbortSignal
   readonly onStatus: (cohort: string, status: RolloutStatus) => void
+  /** Names the affected groups whose participants have all crashed or are cut off. They are awaited like those that report. */
+  readonly findLost?: (all: readonly Cohort[], isAffected: (cohort: Cohort) => boolean) => Promise<readonly string[]>
 }
 
 /**
@@ -105,10 +107,17 @@ export async function awaitOutcome(
   try {
     const all = await withRetry(() => readCohorts(client, options.group, signal), signal)
     const following = all.filter((cohort) => cohort.reports.size > 0 && affects({ prefix: applied.prefix }, cohort))
-    const affectedGroups = new Set(following.filter((cohort) => affects(applied, cohort)).map(groupOf))
+    const isAffected = (cohort: Cohort): boolean => affects(applied, cohort)
+    const lost = await withRetry(async () => options.findLost?.(all, isAffected), signal)
+    const affectedGroups = new Set(
+      following
+        .filter(isAffected)
+        .map(groupOf)
+        .concat(lost ?? []),
+    )
     if (affectedGroups.size === 0) return { kind: following.length === 0 ? 'prefixNotFollowed' : 'keysNotFollowed' }
     // A group whose only participant is restarting may come back during the wait.
-    const groups = new Set(all.filter((cohort) => affects(applied, cohort)).map(groupOf))
+    const groups = new Set(all.filter(isAffected).map(groupOf))
     const watched = [...groups].map(
       (group) => new GroupProgress(client, group, applied, options, affectedGroups.has(group)),
     )
@@ -124,13 +133,8 @@ export async function awaitOutcome(
       // A blocked group does not end the wait for another group that may still refuse the change.
       if (blockers.length === unfinished.size)
         return blockers.find(({ kind }) => kind !== 'prefixNotFollowed') ?? { kind: 'done' }
-      await pause(
-        watched.reduce<number>(
-          (ms, { participantCount }) => ms + POLL_MS.perParticipant * participantCount,
-          POLL_MS.min,
-        ),
-        signal,
-      )
+      const participantCount = watched.reduce((sum, progress) => sum + progress.participantCount, 0)
+      await pause(POLL_MS.min + POLL_MS.perParticipant * participantCount, signal)
     }
   } catch (error) {
     if (signal.aborted) return { kind: 'timeout' }

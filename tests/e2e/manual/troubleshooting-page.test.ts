@@ -20,6 +20,7 @@ const RUN = 'set -a; . /etc/default/musterd; set +a; '
 const MADE_ELSEWHERE: Readonly<Record<string, string>> = {
   'this member was removed from the cluster': 'tests/e2e/cluster/members.test.ts',
   'a newer muster wrote it': 'tests/disk/database.test.ts',
+  'no copy of shop is left to take it': 'tests/attention/workers.integration.test.ts',
   'etcdserver: too many requests': 'tests/http/keys',
 }
 /** What the reader asks, not what is answered. */
