@@ -13,13 +13,15 @@ import type { Keys } from '../../../src/client/keys/keys.ts'
 import { isRemoval, newestChange } from '../../../src/client/keys/newest-change.ts'
 import type { ChangeJson } from '../../../src/client/keys/node.ts'
 import { eventIndexOf } from '../../../src/client/watch/watch.ts'
-import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
+import { collectPaths } from '../programs/program-flags.ts'
 import { differenceLines } from './difference-text.ts'
-import { addWaitOptions, RolloutWait, type RolloutWaitFlags } from './rollout-wait.ts'
-import { confirm, formatTime, isInteractive, pluralize, printLines, withClient } from './shared.ts'
+import { previewRevert, type RevertFlags } from './revert-preview.ts'
+import { revertTo } from './revert-to.ts'
+import { addWaitOptions, RolloutWait } from './rollout-wait.ts'
+import { formatTime, isInteractive, printLines, withClient } from './shared.ts'
 import { addValuesOptions } from './values-option.ts'
 
 const PAGE_EVENTS_MAX = 1000
@@ -29,12 +31,6 @@ interface HistoryFlags {
   readonly before?: number
   readonly values: boolean
   readonly json?: boolean
-}
-
-interface RevertFlags extends RolloutWaitFlags {
-  readonly dryRun?: boolean
-  readonly yes?: boolean
-  readonly note?: string
 }
 
 const HISTORY_HELP = `
@@ -50,13 +46,17 @@ With a PATH it takes the newest change of configuration at or below that path, s
 with a TTL, such as locks and registrations, are not configuration. A pipe or a log gets only the names of keys, unless you
 give --values.
 
+With --to it takes back all changes of configuration below the paths after that index, in one transaction. Keys outside the
+paths stay as they are, even if the same transaction wrote them. muster rollout status shows this command for a stopped rollout.
+
 Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written;
 5 with --wait, its rollout failed, or did not end in time.
 
 Examples:
   muster revert 42
   muster revert /app --yes --wait
-  muster revert /app --dry-run`
+  muster revert /app --dry-run
+  muster revert /app /shared --to 42`
 
 export function addHistoryCommands(program: Command): void {
   const history = program
@@ -71,15 +71,27 @@ export function addHistoryCommands(program: Command): void {
     .action((key: string, flags: HistoryFlags) => withClient(history, (client) => showHistory(client, key, flags)))
   const revert = program
     .command('revert')
-    .description('undo a change or a transaction')
+    .description('undo a change, a transaction, or all changes after an index')
     .argument('<INDEX|PATH>', 'an index that muster history shows, or a path', indexOrPath)
+    .argument('[PATH...]', 'with --to, further paths', collectPaths)
+    .option(
+      '--to <INDEX>',
+      'take back all changes below the paths after this index',
+      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+    )
+    .option('--except <PATH>', 'with --to, leave the keys below this path alone; may be repeated', collectPaths)
     .option('--dry-run', 'only show what it would change')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--note <TEXT>', 'note for the history')
     .addHelpText('after', REVERT_HELP)
-    .action((target: number | string, flags: RevertFlags) =>
-      withClient(revert, (client) => revertChange(client, target, flags)),
-    )
+    .action((target: number | string, more: readonly string[], flags: RevertFlags) => {
+      const { to: after, except } = flags
+      if (after === undefined && (more.length > 0 || except !== undefined))
+        return revert.error('error: several paths and --except need --to INDEX')
+      if (after === undefined) return withClient(revert, (client) => revertChange(client, target, flags))
+      if (typeof target === 'number') return revert.error('error: --to needs a path, as in: muster revert /app --to 42')
+      return withClient(revert, (client) => revertTo(client, { paths: [target, ...more], except, after }, flags))
+    })
   addValuesOptions(revert)
   addWaitOptions(revert)
 }
@@ -166,17 +178,8 @@ async function revertChange(client: ClusterClient, target: number | string, flag
   const index = typeof target === 'number' ? target : await printNewestChange(client, target)
   const shouldConfirm = typeof target === 'string' && flags.yes !== true && isInteractive()
   if (flags.dryRun === true || shouldConfirm) {
-    const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): KeyDifference => {
-      const kind = action === 'delete' ? 'removed' : prevValue === undefined ? 'added' : 'changed'
-      return { key, kind, before: prevValue, after: value }
-    })
-    printLines(differenceLines(differences, flags.values))
-    const summary = pluralize(differences.filter(({ key }) => !isShapeKey(key)).length || 1, 'change')
-    if (flags.dryRun === true) {
-      printLines([`Would make ${summary}.`])
-      return EXIT.done
-    }
-    if (!(await confirm(`Make ${summary}?`))) return EXIT.failed
+    const exitStatus = await previewRevert(await client.planRevert(index), flags, shouldConfirm)
+    if (exitStatus !== undefined) return exitStatus
   }
   const result = await client.revert(index, { note: flags.note })
   if (!shouldConfirm) printLines(formatEvents(result.events, flags.values))

@@ -44,6 +44,29 @@ test('revert --group waits until the old value runs, and fails if it is rejected
   expect(overtaken.stderr).toContain('a later change has replaced this one')
 })
 
+test('a stopped rollout lists a bad and a later harmless change, and its advice takes both back', async () => {
+  const rig = await startRolloutRig(cluster(), 'both')
+  await rig.set('one')
+  const copy = await rig.env('a')
+  await rig.apply('one', '--wait')
+  await rig.apply('fatal', '--wait', '--note', 'oops\x1b[2J')
+  const harmless = (await rig.client.set('/both/greeting', 'hello')).node.modifiedIndex
+  await rig.until({ phase: 'stopped', target: { change: { index: expect.toSatisfy((at) => at >= harmless) } } })
+  const status = await rig.muster('rollout', 'status', 'both')
+  expect(status).toMatch(/good version:\n.*127\.0\.0\.1 {2}\/both\/greeting\n.*127\.0\.0\.1 {2}"oops.*\/both\/_value\n/)
+  expect(status).not.toContain('\x1b')
+  const [json] = (await rig.muster('rollout', 'status', 'both', '--json')).split('\n')
+  const { revert } = JSON.parse(json).sinceGood
+  expect(status).toContain(`To take them all back: ${revert.join(' ')}\n`)
+  const advice = revert.slice(1)
+  expect(await rig.muster(...advice, '--dry-run')).toMatch(/Would make 2 changes.*exit 0/s)
+  expect(await rig.muster(...advice, '--wait')).toMatch(/Took back.*The rollout is complete.*exit 0/s)
+  expect(await rig.muster(...advice, '--wait')).toMatch(/Nothing to take back.*complete.*exit 0/s)
+  expect(rig.runs(copy)).toMatch(/fatal one$/)
+  for (const words of ['7 --to 5', '/both /other', '/both --except /both/a'])
+    expect(await rig.muster('revert', ...words.split(' '))).toMatch(/--to.*exit 2/s)
+})
+
 test('render --restart without a group restores the last good file after a crash, and exits if that crashes too', async () => {
   const rig = await startRolloutRig(cluster(), 'alone')
   await rig.set('one')

@@ -85,7 +85,7 @@ test('configuration.md: the transaction, apply, history, revert and rollout exam
   await eventually('three copies', async () => (await run(status)).includes('3 of 3'))
   const refused = start(bad)
   expect([(await refused.exited).code, refused.stderr]).toEqual([5, shown[2]])
-  const masked = (text = ''): string => timeless(text).replace(/\b[\da-f]{8}\b|index \d+/g, 'N')
+  const masked = (text = ''): string => timeless(text).replace(/\b[\da-f]{8}\b|(index|--to) \d+/g, 'N')
   expect(masked(await run(`${status} || [ $? = 5 ]`))).toBe(masked(shown[3]))
 })
 
