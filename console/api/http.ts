@@ -94,6 +94,17 @@ export async function fetchApi(
   throw new HttpApiError(UNAUTHORIZED, message, code, causeText, index)
 }
 
+/** A GET for `src/attention/`. It never prompts a guest to log in, because the page says what could not be read instead. */
+export async function fetchWithoutPrompt(cluster: ClusterTarget, target: string, signal: AbortSignal) {
+  try {
+    const response = await fetchApi(cluster, target.slice(1), { signal, login: loginOf(cluster) ?? '' })
+    return { status: response.status, text: await response.text() }
+  } catch (error) {
+    if (error instanceof HttpApiError) return { status: error.status, text: '' }
+    throw error
+  }
+}
+
 const UNAUTHORIZED = 401
 /** The timeout for writes. A working member fails a write within seconds, but a hung member never responds. */
 const WRITE_MS_MAX = 30_000

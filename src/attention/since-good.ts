@@ -7,7 +7,7 @@
 import { type ChangeScope, changesIn } from '../client/keys/newest-change.ts'
 import { type ChangeJson, eventIndexOf } from '../client/keys/node.ts'
 import { type HistorySource, reachesBack } from '../client/keys/past-events.ts'
-import { failureIn } from '../rollout/decide.ts'
+import { failureIn } from '../rollout/failure.ts'
 import { type Cohort, groupOf } from '../rollout/records.ts'
 import { type RolloutStatus, statusesOf } from '../rollout/status.ts'
 import { pluralize } from './item.ts'

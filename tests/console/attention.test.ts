@@ -58,7 +58,7 @@ test('lists a crashed service, a stopped rollout and an expiring token, and the 
   const part = (name: string) => page.getByRole('region', { name, exact: true })
   await expect
     .poll(() => part('Needs attention').textContent(), SLOWLY)
-    .toMatch(/mail is down.*muster revert \d+.*expires in.*Not checked/s)
+    .toMatch(/mail is down.*muster revert \S+ --to \d+.*expires in.*Not checked/s)
   await expectToFit(page, 'attention')
   await page.getByRole('link', { name: 'Open the service' }).first().click()
   await part('Instances').getByText('status 7').waitFor()
@@ -66,6 +66,7 @@ test('lists a crashed service, a stopped rollout and an expiring token, and the 
   await goTo(page, 'Services')
   await page.getByRole('link', { name: 'Open prod/shop' }).click()
   await part('Rollout').getByText('Stopped at').waitFor()
+  await part('Rollout').getByText('muster revert /config/prod/shop --to').waitFor()
   await part('Configuration').getByText('fatal').waitFor()
   await part('Instances').getByText('shop-1').waitFor()
   await expectToFit(page, 'service')

@@ -16,7 +16,6 @@ import {
   type ProgressOptions,
   type WaitOutcome,
 } from '../../../src/agents/rollout/progress.ts'
-import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
 import { lossText } from '../../../src/attention/losses.ts'
 import { type CopyChange, findLostGroups } from '../../../src/attention/lost-copies.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'

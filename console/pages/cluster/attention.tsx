@@ -8,7 +8,7 @@ import { type AttentionReport, buildAttentionReport } from '../../../src/attenti
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import { type ClusterTarget, fetchApi, HttpApiError, loginOf } from '../../api/http.ts'
+import { fetchWithoutPrompt } from '../../api/http.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
 import { isStale } from '../../parts/stale.tsx'
 import { cluster, hrefOf, loginVersion } from '../../state.ts'
@@ -72,15 +72,4 @@ function AttentionEntry({ item: { topic, name, severity, text, steps } }: { read
       </ul>
     </article>
   )
-}
-
-/** Never prompts a guest to log in. The list shows which checks were skipped instead. */
-async function fetchWithoutPrompt(currentCluster: ClusterTarget, target: string, signal: AbortSignal) {
-  try {
-    const response = await fetchApi(currentCluster, target.slice(1), { signal, login: loginOf(currentCluster) ?? '' })
-    return { status: response.status, text: await response.text() }
-  } catch (error) {
-    if (error instanceof HttpApiError) return { status: error.status, text: '' }
-    throw error
-  }
 }

@@ -2,9 +2,11 @@
  * The card for one rollout group: its versions, the reason if it has stopped, and its instances (called copies in the UI). Instances with
  * problems come first.
  */
+import { keysText, type Rollout, type SinceGood } from '../../../src/attention/since-good.ts'
+import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import type { Version } from '../../../src/rollout/records.ts'
-import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
+import type { ChangeInfo, Version } from '../../../src/rollout/records.ts'
+import { type ParticipantStatus, progressText, shortId } from '../../../src/rollout/status.ts'
 import { formatDateTime, formatInteger, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
@@ -23,7 +25,13 @@ const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   'held back': '',
 }
 
-export function GroupCard({ status }: { readonly status: RolloutStatus }) {
+interface GroupCardProps {
+  readonly rollout: Rollout
+  /** Undefined until it has been read, and for a rollout that no copy has refused. */
+  readonly sinceGood: SinceGood | undefined
+}
+
+export function GroupCard({ rollout: { status, refused }, sinceGood }: GroupCardProps) {
   const { group, paths, phase, target, good: lastGood, failure, updated: updatedCount } = status
   const copies = Object.keys(TONES).flatMap((state) => status.copies.filter((copy) => copy.state === state))
   return (
@@ -41,10 +49,12 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
           <p>
             Stopped at <strong>{failure.copy}</strong>: {failure.reason}
           </p>
-          <p>
-            Apply a fix, or take the change back with{' '}
-            <code>{commandLine(['muster', 'revert', `${target.change?.index ?? paths[0] ?? ''}`])}</code>.
-          </p>
+          {sinceGood?.revert !== undefined && (
+            <p>
+              Apply a fix, or take back all changes since the last good version with{' '}
+              <code>{commandLine(sinceGood.revert)}</code>.
+            </p>
+          )}
         </Notice>
       )}
       <dl>
@@ -56,8 +66,10 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
             </a>
           ))}
         </dd>
-        <VersionRow title="Newest" version={target} />
+        {/* The newest change need not be the one that has stopped the rollout, so its author is listed with the others. */}
+        <VersionRow title="Newest" version={refused === undefined ? target : { ...target, change: undefined }} />
         {lastGood.id !== target.id && <VersionRow title="Last good" version={lastGood} />}
+        {sinceGood !== undefined && <SinceGoodRow sinceGood={sinceGood} />}
       </dl>
       <table>
         <thead>
@@ -97,10 +109,38 @@ function VersionRow({ title, version: { id, change } }: { readonly title: string
       <dt>{title}</dt>
       <dd>
         <code>{shortId(id)}</code>
-        {change?.note !== undefined && <q>{change.note}</q>}
-        {change?.author !== undefined && <span class="quiet">by {change.author}</span>}
-        {change?.time !== undefined && <time class="quiet">{formatDateTime(change.time)}</time>}
+        {change && <Authorship change={change} />}
       </dd>
+    </>
+  )
+}
+
+function SinceGoodRow({ sinceGood: { changes, omitted, notice } }: { readonly sinceGood: SinceGood }) {
+  return (
+    <>
+      <dt>Changed since</dt>
+      <dd>
+        <ul aria-label="Changes since the last good version">
+          {changes.map((change) => (
+            <li key={change.index}>
+              <span>{printable(keysText(change))}</span>
+              <Authorship change={change} />
+            </li>
+          ))}
+          {omitted > 0 && <li class="quiet">And {formatInteger(omitted)} more.</li>}
+          {notice !== undefined && <li class="quiet">({notice})</li>}
+        </ul>
+      </dd>
+    </>
+  )
+}
+
+function Authorship({ change: { note, author, time } }: { readonly change: ChangeInfo }) {
+  return (
+    <>
+      {note !== undefined && <q>{note}</q>}
+      {author !== undefined && <span class="quiet">by {author}</span>}
+      {time !== undefined && <time class="quiet">{formatDateTime(time)}</time>}
     </>
   )
 }

@@ -5,8 +5,8 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import { type Rollout, rolloutsOf } from '../../../src/attention/since-good.ts'
 import { cohortsInListing, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
-import { type RolloutStatus, statusesOf } from '../../../src/rollout/status.ts'
 import { HttpApiError } from '../../api/http.ts'
 import { getKey } from '../../api/keys.ts'
 import { describeError } from '../../api/messages.ts'
@@ -15,10 +15,10 @@ import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
 import { readableGroups } from '../../permissions.ts'
 import { cluster, loginVersion, routeSegments } from '../../state.ts'
-import { GroupCard } from './group.tsx'
+import { RolloutCards } from './cards.tsx'
 
 export function RolloutsPage() {
-  const statuses = useSignal<readonly RolloutStatus[] | undefined>(undefined)
+  const rollouts = useSignal<readonly Rollout[] | undefined>(undefined)
   const errorMessage = useSignal('')
   const currentCluster = cluster.value
   const directory = [ROLLOUTS_DIR, ...routeSegments.value.slice(0, 1).filter(Boolean), ''].join('/')
@@ -32,12 +32,12 @@ export function RolloutsPage() {
           { recursive: 'true', sorted: 'true' },
           abortController.signal,
         )
-        statuses.value = statusesOf(cohortsInListing(node))
+        rollouts.value = rolloutsOf(cohortsInListing(node))
         errorMessage.value = ''
       } catch (error) {
         if (abortController.signal.aborted) return
         const status = error instanceof HttpApiError ? error.status : 0
-        if (status === 404) statuses.value = []
+        if (status === 404) rollouts.value = []
         errorMessage.value =
           status === 404
             ? ''
@@ -57,15 +57,13 @@ export function RolloutsPage() {
       {errorMessage.value !== '' && (routeSegments.value[0] || readableGroups.value.length === 0) && (
         <Notice kind="bad">{errorMessage.value}</Notice>
       )}
-      {statuses.value?.length === 0 && (
+      {rollouts.value?.length === 0 && (
         <section class="card rollout">
           <p>No copy runs in a group. Copies that do take each change in turns, and a bad change stops at the first.</p>
           <code>muster env /app --group web -- ./web</code>
         </section>
       )}
-      {statuses.value?.map((status) => (
-        <GroupCard key={`${status.group} ${status.paths}`} status={status} />
-      ))}
+      <RolloutCards rollouts={rollouts.value ?? []} />
     </>
   )
 }

@@ -2,10 +2,11 @@
  * The page of one service, `#/service/NAME`: its instances, its rollout and its configuration. The rollout has one card per cohort (the
  * instances that follow the same paths).
  */
+
+import { rolloutsOf } from '../../../../src/attention/since-good.ts'
 import { cohortsInListing, ROLLOUTS_DIR } from '../../../../src/rollout/records.ts'
-import { statusesOf } from '../../../../src/rollout/status.ts'
 import { routeSegments } from '../../../state.ts'
-import { GroupCard } from '../../rollouts/group.tsx'
+import { RolloutCards } from '../../rollouts/cards.tsx'
 import { Configuration } from './configuration.tsx'
 import { Instances } from './instances.tsx'
 import { useSubtree } from './use-subtree.ts'
@@ -22,7 +23,8 @@ function ServiceOverview({ name }: { readonly name: string }) {
   // Assume the defaults of `muster run`, because an instance's record names neither its group nor its configuration.
   const group = name.replaceAll('/', '.')
   const { node, errorMessage } = useSubtree(`${ROLLOUTS_DIR}/${group}/`)
-  const statuses = statusesOf(cohortsInListing(node ?? {}))
+  const rollouts = rolloutsOf(cohortsInListing(node ?? {}))
+  const statuses = rollouts.map(({ status }) => status)
   const followedPaths = statuses.flatMap(({ paths }) => paths).filter((path) => !`${path}/`.startsWith('/services/'))
   const paths = followedPaths.length > 0 ? [...new Set(followedPaths)] : [`/config/${name}`]
   return (
@@ -44,9 +46,7 @@ function ServiceOverview({ name }: { readonly name: string }) {
           {statuses.length === 0 && (
             <p class="card quiet">{node ? `No copy runs in the group ${group}.` : (errorMessage ?? 'Loading…')}</p>
           )}
-          {statuses.map((status) => (
-            <GroupCard key={`${status.paths}`} status={status} />
-          ))}
+          <RolloutCards rollouts={rollouts} />
         </section>
       </div>
     </>
