@@ -22,7 +22,7 @@ export function isPresent({ state }: Cohort, { heard = state?.rollCall }: Partic
 
 /** Participants under `muster env` and `muster render` report no `traffic`. They get traffic while they are healthy. */
 export function getsTraffic({ traffic, unhealthy }: ParticipantReport): boolean {
-  return traffic?.isServing ?? unhealthy === undefined
+  return traffic?.mayBeServing ?? traffic?.isServing ?? unhealthy === undefined
 }
 
 export function startedParticipants({ reports }: Cohort): readonly Candidate[] {
@@ -59,6 +59,6 @@ export function causesDowntime({ size, present }: Capacity): boolean {
   return size === 1 && present[0]?.traffic?.restarts === true
 }
 
-function isDependable(report: ParticipantReport): boolean {
-  return getsTraffic(report) && (report.unhealthy ?? report.trying ?? report.isProtected) === undefined
+function isDependable({ traffic, unhealthy, trying, isProtected }: ParticipantReport): boolean {
+  return traffic?.isServing !== false && (unhealthy ?? trying ?? isProtected) === undefined
 }

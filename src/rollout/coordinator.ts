@@ -6,7 +6,7 @@
 import { capacityOf, causesDowntime, getsTraffic } from './capacity.ts'
 import { type LoadedCohort, refusalsOf, resultsOf } from './confirmed-values.ts'
 import { failureIn, rejectedVersionOf } from './failure.ts'
-import { busyCount, isHealthy, queueOf, type UpdateQueue } from './queue.ts'
+import { busyCount, hasSilentHolder, isHealthy, queueOf, type UpdateQueue } from './queue.ts'
 import {
   type Cohort,
   cohortKeysOf,
@@ -22,8 +22,8 @@ import { beginRound, combineTxns, ifStateUnchanged, put, type RolloutTxn, stopRo
 const SLOTS_MAX = 2000
 /** An offer expires, because it rests on the capacity of that moment. */
 const OFFER_TTL_SECONDS = 3
-/** How long a roll call waits for the last answers, and how long its answers count. */
-const ROLL_CALL_MS = { wait: 1_000, valid: 3_000 } as const
+/** How long a roll call waits for the last answers, and how long its answers count. A large group gets extra time to answer. */
+const ROLL_CALL_MS = { wait: 1_000, valid: 3_000, perParticipant: 5 } as const
 /** How long a new round waits for participants that are starting. After that they get a slot when they are ready. */
 const STARTUP_GRACE_MS = 5_000
 /** A participant that has left still counts for two to two and a half minutes, which covers a deploy. */
@@ -41,7 +41,7 @@ export class CoordinatorMachine {
   ownRound = { round: 0, atMs: Number.NEGATIVE_INFINITY }
   readonly #batchFraction: number
   /** The last roll call of this coordinator. */
-  #call = { id: 0, atMs: Number.NEGATIVE_INFINITY, expected: 0 }
+  #call = { id: 0, atMs: Number.NEGATIVE_INFINITY, expected: 0, members: '' }
   /** The last roll call that it has seen, and since when. */
   #seen = { id: 0, atMs: Number.NEGATIVE_INFINITY }
   #sizeDueMs = 0
@@ -64,14 +64,17 @@ export class CoordinatorMachine {
       changePhase(cohort, state, queue, inheritedFailure(cohort, state, others)) ?? withdrawSlots(cohort, state)
     if (decision !== undefined) return decision
     const { id, atMs, expected } = this.#call
-    const ageMs = id <= state.rollCall ? nowMs - atMs : Number.POSITIVE_INFINITY
+    const ageMs =
+      id <= state.rollCall ? nowMs - atMs - expected * ROLL_CALL_MS.perParticipant : Number.POSITIVE_INFINITY
     if (ageMs < ROLL_CALL_MS.wait && queue.capacity.present.length < expected) return undefined
     const outage = outageOf(cohort, state, queue)
     if (outage !== state.outage) return { name: 'outage', txn: writeState(cohort, { ...state, outage }) }
-    const planned = this.#advance(cohort, state, queue, others, nowMs) ?? grow(cohort, queue)
-    if (planned === undefined) return this.#renewSize(cohort, queue, nowMs)
-    if (ageMs >= ROLL_CALL_MS.valid) return this.#callRoll(cohort, others, nowMs, planned.isUpkeep)
-    if (planned.name === 'offer') this.#call.atMs = Number.NEGATIVE_INFINITY
+    const planned = this.#advance(cohort, state, queue, others, nowMs) ?? this.#recordSize(cohort, queue, nowMs)
+    // A steady group needs no roll call to renew its size.
+    const isCounted = planned?.name === 'size' && this.#call.members === membersOf([cohort, ...others])
+    if (planned && !isCounted && ageMs >= ROLL_CALL_MS.valid) return this.#callRoll(cohort, others, nowMs, planned)
+    if (planned?.name === 'offer') this.#call.atMs = Number.NEGATIVE_INFINITY
+    if (planned?.name === 'size') this.#sizeDueMs = nowMs + 1000 * SIZE_SECONDS.renewal
     return planned
   }
 
@@ -84,32 +87,45 @@ export class CoordinatorMachine {
     nowMs: number,
   ): Decision | undefined {
     const isInGrace = nowMs < this.ownRound.atMs + STARTUP_GRACE_MS && queue.hasStartingParticipant && !queue.isAllDown
-    if (state.phase === 'stopped' || busyCount(cohort) > 0 || isInGrace) return undefined
+    if (state.phase === 'stopped' || busyCount(cohort) > 0 || [cohort, ...others].some(hasSilentHolder) || isInGrace)
+      return undefined
     if (!queue.isComplete || isConfirmed(state)) return offerSlots(cohort, state, queue, others, this.#batchFraction)
     const txn = writeState(cohort, { ...state, good: state.target, phase: 'confirmed', earlier: undefined })
     return { name: 'confirm', txn }
   }
 
   /** The cohorts of a group share their capacity, so the call goes to all of them. */
-  #callRoll(own: Cohort, others: readonly Cohort[], nowMs: number, isUpkeep?: boolean): Decision | undefined {
+  #callRoll(own: Cohort, others: readonly Cohort[], nowMs: number, { isUpkeep }: Decision): Decision | undefined {
     // Two coordinators must not keep voiding each other's answers.
     if (this.#seen.id !== this.#call.id && nowMs < this.#seen.atMs + ROLL_CALL_MS.wait) return undefined
     const cohorts = [own, ...others.filter(({ reports }) => reports.size > 0)]
     // An earlier attempt with this id may have arrived already.
     if (this.#call.id !== own.stateIndex)
-      this.#call = { id: own.stateIndex, atMs: nowMs, expected: capacityOf(cohorts).present.length }
+      this.#call = {
+        id: own.stateIndex,
+        atMs: nowMs,
+        expected: capacityOf(cohorts).present.length,
+        members: membersOf(cohorts),
+      }
     const calls = cohorts.flatMap((one) =>
       one.state ? writeState(one, { ...one.state, rollCall: one.stateIndex }) : [],
     )
     return { name: 'roll call', txn: combineTxns(calls), isUpkeep }
   }
 
-  #renewSize({ directory, size }: Cohort, { capacity }: UpdateQueue, nowMs: number): Decision | undefined {
-    if (size === 0 || capacity.present.length < size || nowMs < this.#sizeDueMs) return undefined
-    this.#sizeDueMs = nowMs + 1000 * SIZE_SECONDS.renewal
-    const renewal = { action: 'set', key: cohortKeysOf(directory).size, refresh: true, ttl: SIZE_SECONDS.ttl } as const
-    return { name: 'size', txn: { conditions: [], changes: [renewal] }, isUpkeep: true }
+  /** Keeps the group's peak size in the store for as long as the group has it. Only `muster run` has a use for it. */
+  #recordSize(cohort: Cohort, { capacity: { present } }: UpdateQueue, nowMs: number): Decision | undefined {
+    const isPeak = present.length >= Math.max(2, cohort.size) && present.some(({ traffic }) => traffic)
+    if (!isPeak || (present.length === cohort.size && nowMs < this.#sizeDueMs)) return undefined
+    const { size: key } = cohortKeysOf(cohort.directory)
+    const renewal = { action: 'set', key, refresh: true, ttl: SIZE_SECONDS.ttl } as const
+    const change = present.length === cohort.size ? renewal : put(key, present.length, SIZE_SECONDS.ttl)
+    return { name: 'size', txn: ifStateUnchanged(cohort, [change]), isUpkeep: true }
   }
+}
+
+function membersOf(cohorts: readonly Cohort[]): string {
+  return cohorts.flatMap(({ reports }) => [...reports.keys()].sort()).join()
 }
 
 /** Enters and leaves the phase `stopped`. */
@@ -168,13 +184,6 @@ function outageOf(cohort: Cohort, state: RolloutState, { capacity }: UpdateQueue
   const witnesses = working.filter(({ runs }) => isConfirmed(state) || runs !== state.target.id)
   if (failing.filter(({ fails }) => fails === 'old').length > witnesses.length) return 'proven'
   return failing.length > 1 && working.length === 0 ? 'possible' : undefined
-}
-
-/** Records a new peak of the group's size. Only `muster run` has a use for it. */
-function grow(cohort: Cohort, { capacity: { present } }: UpdateQueue): Decision | undefined {
-  if (present.length <= Math.max(1, cohort.size) || !present.some(({ traffic }) => traffic)) return undefined
-  const change = put(cohortKeysOf(cohort.directory).size, present.length, SIZE_SECONDS.ttl)
-  return { name: 'size', txn: ifStateUnchanged(cohort, [change]), isUpkeep: true }
 }
 
 /**

@@ -58,7 +58,7 @@ export interface ParticipantFacts {
 
 export type ParticipantInput =
   | { readonly kind: 'tick' }
-  /** The store has confirmed that this participant holds an update slot. */
+  /** The store has confirmed that this participant holds an update slot, and the gate still allows its use. */
   | { readonly kind: 'slot'; readonly state: RolloutState; readonly settings: VersionSettings }
   | { readonly kind: 'applied'; readonly hasRestarted: boolean }
   /** `failure` is safe to publish: the supervisor writes it itself, and receives only the public reason of a check. */
@@ -94,6 +94,7 @@ export class ParticipantMachine {
   #restartMs = Number.POSITIVE_INFINITY
   /** An outage was proven during this trial. */
   #isExcused = false
+  #outageSeenMs = Number.NEGATIVE_INFINITY
   readonly #settleMs: number
   readonly #health: ProgramHealth
   readonly #log: LogLine[] = []
@@ -113,7 +114,7 @@ export class ParticipantMachine {
     this.#facts = facts
     this.#settleMs = settleMs
     this.#health = new ProgramHealth(settleMs)
-    if (this.#running === trial) this.#try(trial, 'no copy is healthy')
+    if (this.#running === trial) this.#try(trial, 'the group is not healthy')
     else this.#apply(mayBeRunning ? 'switching' : 'steady')
   }
 
@@ -208,9 +209,11 @@ export class ParticipantMachine {
   #observeGroup(): void {
     const { state } = this.#facts
     if (this.verdict.refused?.round !== state?.round) this.verdict.refused = undefined
-    if (this.#runs === state?.target.id && (this.#isIdle || this.#round === NO_ROUND)) this.#round = state.round
+    const runsTarget = this.#runs === state?.target.id && state.phase !== 'stopped'
+    if (runsTarget && (this.#isIdle || this.#round === NO_ROUND)) this.#round = state.round
     if (this.#running.id === state?.good.id && (this.#isAtRest || state.phase === 'accepted'))
       this.good = this.#passed = this.#running
+    if (state?.outage !== undefined) this.#outageSeenMs = this.#facts.nowMs
     this.#isExcused = state?.outage === 'proven' || (this.#isExcused && !this.#isAtRest)
     if (this.#isExcused || this.#isSuperseded) this.verdict.acquit()
   }
@@ -225,8 +228,8 @@ export class ParticipantMachine {
   }
 
   #useSlot(state: RolloutState, settings: VersionSettings): void {
-    // The program has failed or restarted while the slot was being taken. The slot is released later.
-    if (!this.#isIdle || this.mayStop() === 'not yet') return
+    // The program has failed while the slot was being taken. The slot is released later.
+    if (!this.#isIdle) return
     this.#round = state.round
     this.verdict.acquit()
     const isWayBack = this.phase === 'untested' && settings.id === this.good.id
@@ -343,7 +346,8 @@ export class ParticipantMachine {
 
   /** How long a failing check delays the way back. A reload stops nothing, so it need not wait. */
   get #patienceMs(): number {
-    if (this.#facts.state?.outage !== undefined) return OUTAGE_MS
+    // When an outage ends, the checks do not all pass at the same moment.
+    if (this.#facts.nowMs < this.#outageSeenMs + PATIENCE_MS) return OUTAGE_MS
     return this.#hasRestarted && this.verdict.refused === undefined ? PATIENCE_MS : 0
   }
 

@@ -74,17 +74,21 @@ export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Co
   }
 }
 
-/**
- * Counts the participants that are being updated, are rolling back, or are about to stop the round. So does one that has passed its trial
- * and then misses a roll call: the version may have killed it, which shows only when its report expires.
- */
+/** Counts the participants that are being updated, are rolling back, or are about to stop the round. */
 export function busyCount({ state, reports, slots }: Cohort): number {
   return [...reports].filter(
     ([id, { trying, refused }]) =>
       trying !== undefined ||
-      (slots.has(id) && slots.get(id)?.passed !== state?.rollCall) ||
+      (slots.has(id) && slots.get(id)?.phase !== 'passed') ||
       (refused !== undefined && isRoundActive(state, refused.round)),
   ).length
+}
+
+/** A participant has passed its trial, and then missed a roll call. If the version has killed it, that shows when its report expires. */
+export function hasSilentHolder({ state, reports, slots }: Cohort): boolean {
+  return [...slots].some(
+    ([id, { phase, passed }]) => phase === 'passed' && passed !== state?.rollCall && reports.has(id),
+  )
 }
 
 /** Whether a version is on trial, and will be confirmed or refused without an operator's help. */
@@ -92,7 +96,26 @@ export function isInProgress(cohort: Cohort, others: readonly Cohort[]): boolean
   const { state, reports } = cohort
   if (state === undefined || isConfirmed(state) || failureIn(cohort) || [...reports.values()].every(isUnhealthy))
     return false
-  return [cohort, ...others].some((one) => busyCount(one) > 0) || !queueOf(cohort, state, others).lacksCapacity
+  return (
+    [cohort, ...others].some((one) => busyCount(one) > 0 || hasSilentHolder(one)) ||
+    !queueOf(cohort, state, others).lacksCapacity
+  )
+}
+
+/**
+ * Whether a participant that starts should try the newest version, which costs no capacity. One volunteer at a time is enough: the others
+ * may all be starting after a reboot.
+ *
+ * It helps if no program works, or if the last good version keeps killing participants before they get a slot. A refused version is the last
+ * resort, when they are killed even before their programs have started.
+ */
+export function needsVolunteer(cohorts: readonly Cohort[], newestId: string, isRefused: boolean): boolean {
+  const reports = cohorts.flatMap((cohort) => [...cohort.reports.values()])
+  if (reports.some((one) => one.runs === newestId && (one.isStale || !isHealthy(one)))) return false
+  const killed = reports.filter(({ isStale }) => isStale)
+  const isDown = !reports.some(isHealthy)
+  if (isRefused) return isDown && killed.some(({ isStarting }) => isStarting)
+  return isDown || (killed.length > 1 && !cohorts.some(hasSilentHolder))
 }
 
 export function byName(a: { readonly name: string }, b: { readonly name: string }): number {

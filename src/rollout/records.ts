@@ -122,6 +122,8 @@ export interface ParticipantReport {
   readonly heard?: number
   /** It applies changes by a reload, and nothing checks the result. */
   readonly isUnchecked?: true | undefined
+  /** Not stored, and known only from a listing: it has missed two renewals, so it was killed or is cut off. */
+  readonly isStale?: true | undefined
   /** Only participants under `muster run` report this. */
   readonly traffic?: ParticipantTraffic | undefined
 }
@@ -137,6 +139,8 @@ interface ReportedRefusal {
 interface ParticipantTraffic {
   /** The participant is healthy, and not drained. */
   readonly isServing: boolean
+  /** It would be serving, but does not know whether its address is registered. */
+  readonly mayBeServing?: true | undefined
   /** The number of participants that must keep serving. A value below 1 is a fraction of all. */
   readonly minHealthy: number
   /** False if the participant applies changes by a reload. */
@@ -184,6 +188,7 @@ export interface CohortKey {
   readonly path: string
   readonly value: string
   readonly modifiedIndex: number
+  readonly ttl?: number | undefined
 }
 
 export function cohortKeysOf(directory: string) {
@@ -251,7 +256,8 @@ export function parseCohort(directory: string, keys: Iterable<CohortKey>): Cohor
     const record = id === undefined ? undefined : tryParseJson<ParticipantReport & StoredSlot>(key.value)
     if (id === undefined) singletonKeys.set(kind, key)
     else if (typeof record?.name !== 'string') continue
-    else if (kind === 'copies') reports.set(id, record)
+    else if (kind === 'copies')
+      reports.set(id, { ...record, isStale: Number(key.ttl) < REPORT_TTL_SECONDS / 2 || undefined })
     else if (kind === 'turns') slots.set(id, { ...record, phase: slotPhaseOf(record), index: key.modifiedIndex })
   }
   return {
@@ -283,13 +289,14 @@ interface ListingNode {
   readonly key?: string
   readonly value?: string
   readonly modifiedIndex?: number
+  readonly ttl?: number
   readonly nodes?: readonly ListingNode[]
 }
 
 /** Parses the cohorts in a recursive listing of all groups, of one group, or of one cohort. */
 export function cohortsInListing(top: ListingNode): readonly Cohort[] {
-  const keysIn = ({ key: path = '', value, modifiedIndex = 0, nodes = [] }: ListingNode): CohortKey[] =>
-    value === undefined ? nodes.flatMap(keysIn) : [{ path, value, modifiedIndex }]
+  const keysIn = ({ key: path = '', value, modifiedIndex = 0, ttl, nodes = [] }: ListingNode): CohortKey[] =>
+    value === undefined ? nodes.flatMap(keysIn) : [{ path, value, modifiedIndex, ttl }]
   return parseCohorts(keysIn(top))
 }
 

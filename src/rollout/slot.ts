@@ -57,7 +57,11 @@ function nextStep(
   if (slot.phase === 'passed' && isConfirmed(state)) return undefined
   if (mustHold) return slot.passed === state.rollCall ? undefined : 'hold'
   if (runsTarget || slot.phase !== 'offered') return 'release'
-  const hasCapacity = slot.isFree !== true || !getsTraffic(report)
+  return mayUseSlot(slot, report, machine) ? 'take' : undefined
+}
+
+/** Check this again once the slot is taken, because the program may have recovered or restarted in the meantime. */
+export function mayUseSlot(slot: UpdateSlot | undefined, report: ParticipantReport, machine: Machine): boolean {
   const permission = machine.mayStop()
-  return permission === 'yes' || (permission === 'with capacity' && hasCapacity) ? 'take' : undefined
+  return permission === 'yes' || (permission === 'with capacity' && (slot?.isFree !== true || !getsTraffic(report)))
 }

@@ -19,14 +19,22 @@ const REPORTS = {
   /** Drained by an operator. */
   o: serving(false),
   n: { ...serving(false), runs: NEW.id },
+  /** Does not know whether it is registered. */
+  u: { traffic: { isServing: false, mayBeServing: true } },
   /** Under `muster env`. */
   E: {},
   s: { ...serving(false), isStarting: true, isProtected: true },
+  /** Has started with the new version, as a volunteer. */
+  v: { ...serving(false), runs: NEW.id, isStarting: true, trying: 0 },
   /** Restarted a moment ago, without a check. */
   p: { ...serving(true), isProtected: true },
   t: { ...serving(false), trying: ROUND },
   /** Killed, so it does not answer a roll call. */
   k: { ...serving(true), heard: -1 },
+  /** Killed ten seconds ago: with the old version, with the new one, or while starting. */
+  K: { ...serving(true), ttl: 5 },
+  D: { ...serving(true), runs: NEW.id, ttl: 5 },
+  S: { ...serving(false), isStarting: true, ttl: 5 },
   /** An agent of 1.3.0. */
   V: { ...serving(true), heard: undefined },
   x: DOWN,
@@ -51,6 +59,7 @@ export function cohortOf(letters: string, { state = {}, slots = {}, size = 0, mi
     path,
     value: JSON.stringify(record),
     modifiedIndex: STATE_INDEX,
+    ttl: record.ttl,
   }))
   return { ...parseCohort(directory, files), versions: new Map([OLD, NEW, NEWER].map((one) => [one.id, one])) }
 }

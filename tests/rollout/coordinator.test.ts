@@ -1,8 +1,9 @@
 /** Has a row for each transition of the coordinator, and for each reason to wait. `cohort.ts` explains the letters. */
 import { expect, test } from 'vitest'
 import { CoordinatorMachine } from '../../src/rollout/coordinator.ts'
+import { needsVolunteer } from '../../src/rollout/queue.ts'
 import { statusOf } from '../../src/rollout/status.ts'
-import { CONFIRMED, cohortOf, FAILURE, ROUND, STATE_INDEX, stateAfter } from './cohort.ts'
+import { CONFIRMED, cohortOf, FAILURE, NEW, ROUND, STATE_INDEX, stateAfter } from './cohort.ts'
 
 const OFFERED = { isTaken: false }
 const TAKEN = { isTaken: true }
@@ -22,7 +23,7 @@ function decide(letters, { others = [], share = 1, roundAgeMs = 60_000, ...given
   const step = (nowMs) => machine.step(cohort, cohort.state, otherCohorts, nowMs)
   let decision = [step(-1_000), step(0)].find((one) => one && !one.isUpkeep)
   const hasCalled = decision?.name === 'roll call'
-  if (hasCalled) decision = step(1_000)
+  if (hasCalled) decision = step(1_100)
   if (decision === undefined || decision.isUpkeep) return 'wait'
   expect(hasCalled).toBe(['offer', 'confirm'].includes(decision.name))
   const ids = decision.txn.changes.slice(1).map(({ key }) => key.at(-1))
@@ -36,6 +37,7 @@ test.each([
   ['a batch must end before the next', 'NtOOOO', { slots: { 0: PASSED, 1: TAKEN } }, 'wait'],
   ['all healthy participants have passed', 'NNx', { slots: { 0: PASSED, 1: PASSED } }, 'confirm → confirmed'],
   ['one that has passed is silent', 'NN', { slots: { 0: PASSED, 1: { ...PASSED, passed: 0 } } }, 'wait'],
+  ['one in another cohort is silent', 'N', { others: [['N', { slots: { 0: { ...PASSED, passed: 0 } } }]] }, 'wait'],
   ['a holder has no report', 'O', { slots: { 9: TAKEN } }, 'stop → stopped'],
   ['a holder has no report after its trial', 'O', { slots: { 9: PASSED } }, 'stop → stopped'],
   ['an offer has no report', 'O', { slots: { 9: OFFERED } }, 'withdraw 9 → trial'],
@@ -102,6 +104,7 @@ test.each([
   ['E', {}, 'offer 0 → trial', /^$/],
   ['kO', { size: 2 }, 'wait', /^$/],
   ['kOO', {}, 'offer 1 → trial', /^$/],
+  ['uO', {}, 'wait', /1 serving/],
   ['pO', {}, 'wait', /1 serving/],
   ['VV', {}, 'offer 0 → trial', /^$/],
   ['NO', { minHealthy: 2, others: [['O']] }, 'offer 1 → trial', /waiting/],
@@ -120,9 +123,9 @@ test('a roll call waits a second for its last answer, counts for three, and cove
   expect([
     step('OOO', {}, 0),
     step('OOk', { rollCall: STATE_INDEX }, 999),
-    step('OOk', { rollCall: STATE_INDEX }, 3_000),
-    step('OOk', { rollCall: STATE_INDEX + 3_000 }, 3_001),
-    step('OOk', { rollCall: STATE_INDEX + 3_000 }, 3_002),
+    step('OOk', { rollCall: STATE_INDEX }, 3_100),
+    step('OOk', { rollCall: STATE_INDEX + 3_100 }, 3_101),
+    step('OOk', { rollCall: STATE_INDEX + 3_100 }, 3_102),
   ]).toEqual(['roll call', undefined, 'roll call', 'offer', 'roll call'])
 })
 
@@ -137,17 +140,36 @@ test("a coordinator leaves another's roll call a second to be answered", () => {
 })
 
 test.each([
-  ['a new peak is recorded after a roll call', 'NNNk', 2, ['roll call', '3']],
-  ['it is renewed every 30 s while the group has that size', 'NN', 2, ['refresh']],
+  ['a new peak is recorded after a roll call', 'NNNk', 2, ['roll call', '3', '3', '3']],
+  ['it is renewed every 30 s while the group has that size', 'NN', 2, ['roll call', 'refresh', 'refresh']],
   ['it expires after a scale-down', 'NN', 3, []],
   ['one participant needs no record', 'N', 0, []],
   ['a group without --min-healthy needs no record', 'EE', 0, []],
 ])('size: %s', (_, letters, size, expected) => {
   const machine = new CoordinatorMachine(1)
   const cohort = cohortOf(letters, called({ size, state: STOPPED }))
-  const writes = [0, 1_000, 2_000].map((nowMs) => {
+  const writes = [0, 1_000, 2_000, 3_000, 32_000].map((nowMs) => {
     const { name, txn } = machine.step(cohort, cohort.state, [], nowMs) ?? {}
     return name === 'size' ? (txn.changes[0].value ?? 'refresh') : name
   })
   expect(writes.filter(Boolean)).toEqual(expected)
 })
+
+test.each([
+  ['xx', false, true],
+  ['ss', false, true],
+  ['xv', false, false],
+  ['Ox', false, false],
+  ['OK', false, false],
+  ['OKK', false, true],
+  ['NKK', false, true],
+  ['KKD', false, false],
+  ['ss', true, false],
+  ['sS', true, true],
+  ['OS', true, false],
+])(
+  'with the reports %s, and the newest version refused: %s, a participant that starts tries it: %s',
+  (letters, isRefused, expected) => {
+    expect(needsVolunteer([cohortOf(letters)], NEW.id, isRefused)).toBe(expected)
+  },
+)

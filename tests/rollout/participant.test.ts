@@ -39,7 +39,7 @@ const FLAP = 'sickens, fails, works'
 
 /** The program works with the old version, and a round for the new one has begun. */
 function play(events: string, initial = {}, start = VITALS.works) {
-  const { state } = cohortOf('')
+  const { state } = cohortOf('', { state: initial.isStopped && STATES.stop })
   const facts = { nowMs: 0, state, vitals: start, hasStarted: true, problem: undefined, newestId: NEW.id }
   const machine = new ParticipantMachine({ good: OLD, ...initial }, 5_000, facts, 'cached' in initial)
   machine.step({ kind: 'tick' }, { ...facts })
@@ -79,7 +79,7 @@ test.each([
   ['exits, stop', 'steady, old, unhealthy, fails old'],
   ['exits, runs briefly', 'steady, old, unhealthy, protected, fails old'],
   ['slot', 'applying, → new, busy'],
-  ['starts, slot', 'steady, old, protected'],
+  [`${FAILING}, slot`, 'failing, old, busy, fails new'],
   ['starts, accept, slot', 'switching, → new, busy'],
   ['confirm, slot', 'applying, → new, busy'],
   ['hangs, confirm, slot', 'switching, → new, busy, unhealthy, fails old'],
@@ -119,6 +119,7 @@ test.each([
   [`${FAILING}, 10 s`, 'switching, → old, busy'],
   [`${FAILING}, possible outage, 29 s`, 'failing, old, busy, fails new'],
   [`${FAILING}, possible outage, 30 s`, 'switching, → old, busy'],
+  [`${FAILING}, possible outage, 15 s, outage ends, 9 s`, 'failing, old, busy, fails new'],
   [`${FAILING}, 3 s, works`, 'trying, old, busy'],
   [`${FAILING}, 3 s, works, 60 s, passes`, 'unconfirmed, new'],
   [`${FAILING}, accept, 1 s`, 'steady, new, unhealthy, fails old'],
@@ -148,6 +149,7 @@ test.each([
   [{ trial: NEW }, '', 'applying, → new, busy'],
   [{ trial: NEW }, 'restarted, works, passes', 'unconfirmed, new'],
   [{ trial: NEW }, 'restarted, exits, fails, restarted', 'steady, old, unhealthy, abstains'],
+  [{ trial: NEW, isStopped: true }, 'restarted, works, passes', 'unconfirmed, new'],
   [{ trial: NEWER }, '', 'switching, → old, busy'],
   [{ cached: NEWER }, 'works, reloaded', 'unconfirmed, newer'],
   [{ cached: NEWER }, 'works, reloaded, sickens, fails, 9 s', 'failing, newer, busy, fails new'],

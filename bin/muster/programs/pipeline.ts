@@ -63,7 +63,10 @@ export async function runPipeline(pipeline: Pipeline, log: CommandLog): Promise<
   const orphans = new Orphans(runtimeFolder(), argv, registration?.address)
   const supervisor = createSupervisor(pipeline, registration, orphans, log)
   const limits = pipeline.group?.limits
-  const traffic = () => limits && { isServing: supervisor.isListed && registration?.isRoutable === true, ...limits }
+  const traffic = () => {
+    const isRoutable = supervisor.isListed && registration?.isRoutable
+    return limits && { isServing: isRoutable === true, mayBeServing: isRoutable === 'unknown' || undefined, ...limits }
+  }
   const group = pipeline.group && new RolloutGroup({ ...pipeline.group, client, streams, supervisor, traffic, log })
   stack.defer(async () => void (await Promise.all([supervisor.stop(), group?.close()])))
 

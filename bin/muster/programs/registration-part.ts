@@ -86,9 +86,12 @@ export class ProgramRegistration implements AsyncDisposable {
     return serviceVariables(instances, this.#socketPath)
   }
 
-  /** Whether the instance is registered in the store and not drained. */
-  get isRoutable(): boolean {
-    return this.#agent.status.every(({ status, store }) => status !== 'draining' && store === 'registered')
+  /** Whether the instance is registered in the store and not drained. `unknown`: the store has not answered. */
+  get isRoutable(): boolean | 'unknown' {
+    const all = this.#agent.status
+    if (all.some(({ status }) => status === 'draining')) return false
+    if (all.some(({ store }) => store === 'pending' || store === 'away')) return 'unknown'
+    return all.every(({ store }) => store === 'registered')
   }
 
   get readyAgent(): Agent | undefined {

@@ -5,7 +5,7 @@
 
 import { lastGoodSettings, refusalsOf, resultsOf } from '../../rollout/confirmed-values.ts'
 import type { InitialVersion } from '../../rollout/participant.ts'
-import { isHealthy } from '../../rollout/queue.ts'
+import { needsVolunteer } from '../../rollout/queue.ts'
 import type { Cohort } from '../../rollout/records.ts'
 import type { ParticipantOptions } from './ports.ts'
 import { loadCohort, readCohorts } from './version-reader.ts'
@@ -27,11 +27,9 @@ export async function chooseInitialVersion(
   if (!hasAllResults && goodIds(await readCohorts(client, group, signal)) !== goodIds(cohorts)) return undefined
   const scope = { directory, paths, live }
   const good = lastGoodSettings(newest, scope, results)
-  // If nothing works, one participant tries the newest version. The others are no canaries: they may all be starting after a reboot.
-  const reports = cohorts.flatMap((cohort) => [...cohort.reports.values()])
-  const isNeeded = supervisor.startCount === 0 && !reports.some((one) => isHealthy(one) || one.runs === newest.id)
-  if (!isNeeded || good.id === newest.id || refusalsOf(newest, scope, results).length > 0) return { good }
-  return { good, trial: newest }
+  if (good.id === newest.id || supervisor.startCount > 0) return { good }
+  const isRefused = refusalsOf(newest, scope, results).length > 0
+  return needsVolunteer(cohorts, newest.id, isRefused) ? { good, trial: newest } : { good }
 }
 
 function goodIds(cohorts: readonly Cohort[]): string {

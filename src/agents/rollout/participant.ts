@@ -20,7 +20,7 @@ import {
   type RolloutState,
 } from '../../rollout/records.ts'
 import { hashOf } from '../../rollout/settings.ts'
-import { slotStep } from '../../rollout/slot.ts'
+import { mayUseSlot, slotStep } from '../../rollout/slot.ts'
 import { shortId } from '../../rollout/status.ts'
 import type { RolloutTxn } from '../../rollout/writes.ts'
 import { CohortLoop } from './cohort-loop.ts'
@@ -173,7 +173,9 @@ export class Participant {
     if (settings === undefined)
       return driver.machine.verdict.convict({ round, version: target.id, reason: KEYS_MISSING, isInTrial: false })
     await this.#write({ ...this.#report, trying: round, refused: undefined }, step.txn)
-    if (cohort.slots.get(this.#id)?.hasGap === true) log.warn({}, DOWNTIME_WARNING)
+    const slot = cohort.slots.get(this.#id)
+    if (!mayUseSlot(slot, this.#report, driver.machine)) return
+    if (slot?.hasGap === true) log.warn({}, DOWNTIME_WARNING)
     driver.step({ kind: 'slot', state, settings })
   }
 

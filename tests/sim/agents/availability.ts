@@ -1,4 +1,4 @@
-/** Checks the first rule of docs/rollouts.md each time muster stops a program: enough copies keep serving, and no start is interrupted. */
+/** Checks rule 0 of docs/rollouts.md each time muster stops a program: enough copies keep serving, and no start is interrupted. */
 import { LINGER_MS } from './host.ts'
 import { now } from './scheduler.ts'
 
@@ -13,6 +13,8 @@ export class Availability {
   readonly #failedMs = new Map<object, number>()
   /** The hosts that the store has had time to learn of. */
   readonly #known = new Set<object>()
+  /** The services that have had two copies at once. Any other looks like a single copy that is being replaced. */
+  readonly #plural = new Set<object>()
 
   constructor(world) {
     this.#world = world
@@ -23,6 +25,9 @@ export class Availability {
       ;(isServing(host) ? this.#servedMs : this.#failedMs).set(host, now())
       if (this.#hasServedSteadily(host) && host.isReporting) this.#known.add(host)
     }
+    const reporting = this.#world.copies.filter(({ isReporting }) => isReporting)
+    for (const [service, hosts] of Map.groupBy(reporting, ({ service }) => service))
+      if (hosts.length > 1) this.#plural.add(service)
   }
 
   restored(): void {
@@ -37,7 +42,7 @@ export class Availability {
     if (service.hasCheck && service.command !== 'render' && program.isStarting)
       return `${host.name} was stopped in the middle of its start`
     const copies = this.#world.copies.filter((one) => one.service === service && (one === host || this.#known.has(one)))
-    if (service.command !== 'run' || !wasServing || copies.length === 1) return false
+    if (service.command !== 'run' || !wasServing || copies.length === 1 || !this.#plural.has(service)) return false
     // The decision was taken before the address was removed.
     const decidedMs = now() - (service.hasCheck ? LINGER_MS : 0)
     const others = this.#world.hosts.filter(

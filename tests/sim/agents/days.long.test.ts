@@ -2,4 +2,4 @@
 import { test } from 'vitest'
 import { SEARCHED, searchDays } from './launch.ts'
 
-test(`rollouts satisfy the six rules of docs/rollouts.md on ${SEARCHED}`, { timeout: 0 }, () => searchDays())
+test(`rollouts satisfy the rules of docs/rollouts.md on ${SEARCHED}`, { timeout: 0 }, () => searchDays())

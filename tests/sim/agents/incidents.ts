@@ -63,9 +63,10 @@ async function rollingDeploy(world, service): Promise<void> {
 }
 
 async function databaseOutage(world): Promise<void> {
+  const unwitnessed = world.rules.outage()
   const set = (isDatabaseDown: boolean): void => {
     world.note(`== the database is ${isDatabaseDown ? 'away' : 'back'}`)
-    if (isDatabaseDown) world.rules.outage()
+    for (const host of unwitnessed) world.rules.disturbed(host)
     world.isDatabaseDown = isDatabaseDown
     for (const host of world.hosts) host.program?.react()
   }
@@ -93,7 +94,6 @@ function restore(world, backup: number, backupMs: number): void {
 }
 
 function reread(host): void {
-  host.world.rules.rereading(host)
   host.rereadMs = now()
   host.writeTemplates()
   host.agent.signal('SIGHUP')

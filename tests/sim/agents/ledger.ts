@@ -7,7 +7,7 @@ export class Ledger {
   /** When each value first became a last good one. */
   readonly confirmed = new Map<string, number>()
   /** Each change that has failed: its new values, the keys that it set or removed, and when. */
-  refusals: { values: string[]; keys: string[]; atMs: number; knownMs: number }[] = []
+  refusals: { values: string[]; keys: string[]; atMs: number }[] = []
   /** The last state of each lane, with the values of its two versions. */
   readonly lanes = new Map()
 
@@ -44,11 +44,11 @@ export class Ledger {
     if (state?.earlier?.judge !== undefined && JSON.parse(value).passed !== undefined) this.lift()
   }
 
-  /** Refuses the target of a lane. @param knownMs Until then, another release may confirm its values in good faith. */
-  refuse({ good, target }, atMs = now(), knownMs = atMs): void {
+  /** Refuses the target of a lane. */
+  refuse({ good, target }, atMs = now()): void {
     const news = target.filter((value) => !this.confirmed.has(value))
     const removed = good.map(keyOf).filter((key) => !target.map(keyOf).includes(key))
-    if (news.some(isBad)) this.refusals.push({ values: news, keys: [...news.map(keyOf), ...removed], atMs, knownMs })
+    if (news.some(isBad)) this.refusals.push({ values: news, keys: [...news.map(keyOf), ...removed], atMs })
   }
 
   /** Nobody can tell which key of a change was at fault, so to alter any of them is a new attempt. Without a key: a retry. */
@@ -60,9 +60,7 @@ export class Ledger {
     const confirmedMs = this.confirmed.get(value) ?? Number.POSITIVE_INFINITY
     return (
       isBad(value) &&
-      this.refusals.some(
-        ({ values, atMs, knownMs }) => values.includes(value) && atMs < beforeMs && knownMs <= confirmedMs,
-      )
+      this.refusals.some(({ values, atMs }) => values.includes(value) && atMs < beforeMs && atMs <= confirmedMs)
     )
   }
 

@@ -16,7 +16,7 @@ async function stageFile({ dest }, text) {
   const { files } = current()
   return {
     path: dest,
-    same: files.get(dest) === text,
+    isUnchanged: files.get(dest) === text,
     replace: async () => void files.set(dest, text),
     discard: async () => {},
   }

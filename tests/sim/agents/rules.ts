@@ -1,12 +1,10 @@
-/** Checks the six rules of docs/rollouts.md against the configuration that the programs run and the output of the commands. */
+/** Checks the rules of docs/rollouts.md against the configuration that the programs run and the output of the commands. */
 import { Availability } from './availability.ts'
 import { follows, LINGER_MS, NEWS_MS } from './host.ts'
 import { Ledger } from './ledger.ts'
 import { isBad, isSame, keyOf, PASSWORD, SETTLE_MS, valuesIn } from './program.ts'
 import { now } from './scheduler.ts'
 
-/** How long the report of a killed copy lasts. */
-const REPORT_MS = 15_000
 /** Until the reports of copies that are gone have expired, and those of the others are back. */
 const AFTERMATH_MS = 30_000
 /** How long a group may be down while a copy without a group works. */
@@ -72,16 +70,16 @@ export class Rules {
       for (const { name } of [host.service, host.agent]) this.#see(`doubt in ${name}`)
   }
 
-  /** An outage of the database may be blamed on a change only where most copies on the old version cannot show that they have it too. */
-  outage(): void {
-    for (const host of this.#world.copies) {
+  /** The copies that may blame an outage of the database on a change, because too few on the old version can show that they have it too. */
+  outage() {
+    return this.#world.copies.filter((host) => {
       const { lanes } = this.#ledgerOf(host)
       const good = [...lanes.values()].find(({ state }) => `${state.paths}` === `${host.paths}`)?.good ?? []
       const witnesses = this.#releaseOf(host).filter(
         (one) => one !== host && one.isReporting && one.isHealthy && isSame(one.program.values, good),
       )
-      if (witnesses.length < 2) this.disturbed(host)
-    }
+      return witnesses.length < 2
+    })
   }
 
   /** An agent signals its program, to restart it. */
@@ -97,22 +95,13 @@ export class Rules {
     this.disturbed(host)
     const { values } = host.program
     for (const value of values) this.#see(`${value} failed`)
-    const hasOtherRelease = this.#world.copies.some(
-      ({ service, paths }) => service === host.service && `${paths}` !== `${host.paths}`,
-    )
-    const knownMs = now() + (hasOtherRelease ? REPORT_MS : 0)
     if (
       !host.agent.isStopping &&
       !this.#isRecent('network') &&
       values.every((value) => this.#world.stored().includes(value))
     )
       for (const lane of this.#ledgerOf(host).lanes.values())
-        if (isSame(lane.target, values)) this.#ledgerOf(host).refuse(lane, now() + LINGER_MS, knownMs)
-  }
-
-  /** A copy is about to follow other paths. A turn that it has taken for its present ones may still start a program. */
-  rereading(host): void {
-    if (!host.isOnlyVoter && this.#isDown(host)) this.#see(`${host.agent.name} leaves a release that is down`)
+        if (isSame(lane.target, values)) this.#ledgerOf(host).refuse(lane, now() + LINGER_MS)
   }
 
   starting(host, { values }): void {
@@ -125,13 +114,12 @@ export class Rules {
       // Where nothing runs, a copy starts a version before a lead has had the time to begin its round.
       if (!this.#lastMs.has(tried)) this.#lastMs.set(tried, now() + (ledger.isTarget(value) ? 0 : NEWS_MS))
     }
-    if (host.service.command === 'render' && [...ledger.lanes.values()].some(({ state }) => state.isAccepted))
-      host.agent.wasForcedTooEarly ||= values.some((value) => this.#world.revoked.has(value))
     // A fault is noticed only after some failed checks.
     if (now() - host.disturbedMs < 8_000) this.#see(`doubt in ${host.service.name}`)
-    const isDown = this.#isDown(host) || this.#isRecent(`${host.agent.name} leaves a release that is down`, NEWS_MS)
+    const isDown = this.#isDown(host)
     // When no copy works, rule 6 comes first.
-    if (isDown && host.program !== undefined) ledger.lift()
+    const isDeadly = [...ledger.lanes.values()].some(({ good }) => good.some((value) => value.endsWith('explodes')))
+    if (host.program === undefined ? isDeadly : isDown) ledger.lift()
     if (ledger.refusals.length > 0 && !host.agent.isCutOff && !this.#isRecent('loss')) {
       const refused = values.find((value) => !had.has(value) && ledger.isRefused(value, now() - NEWS_MS))
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)

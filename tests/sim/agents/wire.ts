@@ -49,7 +49,9 @@ export class SimWire {
 /** As much of a `ServerResponse` as the routes use. */
 class Response extends EventEmitter {
   readonly req = { socket: this, resume() {} }
+  readonly socket = null
   destroyed = false
+  #isChunked = false
   #head
   #stream: Readable | undefined
   #arrivesMs = 0
@@ -66,11 +68,13 @@ class Response extends EventEmitter {
 
   end(text): void {
     this.writableFinished = true
+    if (this.#isChunked) return this.#carry(() => this.#stream.push(null))
     this.#head.headers['content-length'] = 0
     this.#carry(() => this.onHead({ ...this.#head, body: new Body(text) }))
   }
 
   write(text): boolean {
+    this.#isChunked = true
     this.#carry(() => {
       this.#stream ??= new Readable({ read() {} }).on('close', () => this.destroy()).on('error', () => {})
       this.onHead({ ...this.#head, body: this.#stream })

@@ -103,7 +103,6 @@ export class World extends Day {
       if (isBad(value) || this.revoked.has(value)) this.store.put(keyOf(value), this.newValue(keyOf(value)))
     for (const endMs = now() + CALM_MS_MAX; now() < endMs; await elapse(2_000)) {
       if ((await this.until(() => rules.laggard() === undefined, 20_000)) && (await rules.askStatus())) return
-      for (const host of this.copies) if (host.agent.wasForcedTooEarly && now() > endMs - CALM_MS_MAX / 4) host.stop()
       for (const service of this.services)
         if (rules.mayNeedRetry(service)) await this.muster(`rollout retry ${service.name}`)
     }
