@@ -4,16 +4,7 @@ import { join } from 'node:path'
 
 /** `members` is the request that etcdctl sends before each command. The last four kinds belong to Consul's API. */
 export type RequestKind =
-  | 'get'
-  | 'put'
-  | 'list'
-  | 'poll'
-  | 'stream'
-  | 'members'
-  | 'health'
-  | 'services'
-  | 'service'
-  | 'checks'
+  'get' | 'put' | 'list' | 'poll' | 'stream' | 'members' | 'health' | 'services' | 'service' | 'checks'
 
 export interface Recording {
   readonly client: string

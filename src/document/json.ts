@@ -4,13 +4,7 @@ import { formatScalar, scalarValue } from './scalars.ts'
 
 /** An integer that a `number` cannot hold exactly is a `bigint`. */
 export type DocumentValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | DocumentValue[]
-  | { [name: string]: DocumentValue }
+  string | number | bigint | boolean | null | DocumentValue[] | { [name: string]: DocumentValue }
 
 export function valueOfDocument(node: DocumentNode): DocumentValue {
   if (node.type === 'list') return node.children.map(valueOfDocument)

@@ -29,7 +29,7 @@ export function trustedReason(text: string): PublicReason {
 /** The reason is the error's code, such as `ECONNREFUSED`. */
 export function diagnosisOf(error: unknown): Diagnosis {
   const errors: readonly unknown[] = error instanceof AggregateError ? error.errors : [error]
-  const codes = new Set(errors.map((one) => (one as NodeJS.ErrnoException | undefined)?.code ?? 'failed'))
+  const codes = new Set(errors.map((one) => (one as { code?: string } | undefined)?.code ?? 'failed'))
   const output = errors.map((one) => (one instanceof Error ? one.message : String(one))).join('; ')
   return { reason: trustedReason([...codes].join(', ')), output }
 }

@@ -27,14 +27,7 @@ const PATIENCE_MS = 10_000
 const AT_REST: readonly ParticipantPhase[] = ['steady', 'unconfirmed', 'untested']
 
 export type ParticipantPhase =
-  | 'steady'
-  | 'applying'
-  | 'trying'
-  | 'unconfirmed'
-  | 'untested'
-  | 'failing'
-  | 'switching'
-  | 'recovering'
+  'steady' | 'applying' | 'trying' | 'unconfirmed' | 'untested' | 'failing' | 'switching' | 'recovering'
 
 export interface InitialVersion {
   /** The group's last good version. */

@@ -1,6 +1,6 @@
 /** Tests the key permissions of users and of guests (unauthenticated clients). */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { guestMayAccess, isRoot, userMayAccess } from '../../src/auth/access.ts'
 import { AuthRig, rights } from '../support/auth-rig.ts'
@@ -92,12 +92,12 @@ function naive(patterns: readonly string[], key: string, recursive: boolean): bo
   })
 }
 
-test('permission checks match a reference implementation for random users and roles', () => {
+test('permission checks match a reference implementation for random users and roles', async () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b', '*', '.', 'ä', '\n'), maxLength: 5 })
   const patterns = fc.option(fc.array(text, { maxLength: 3 }), { nil: null })
   const role = fc.record({ name: fc.constantFrom('r', 's', 'guest'), read: patterns, write: patterns })
   const held = fc.option(fc.array(fc.constantFrom('r', 's', 'guest', 'root', 'gone'), { maxLength: 3 }), { nil: null })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(role, { maxLength: 4 }),
       held,

@@ -1,5 +1,5 @@
 /** Tests the queue for expensive work, which limits concurrency and serves client addresses round-robin. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FairQueue } from '../../src/auth/fair-queue.ts'
 
@@ -91,9 +91,9 @@ test('runs jobs that finish synchronously', () => {
   expect(ran).toEqual(['a', 'b', 'a'])
 })
 
-test('runs or evicts every accepted job exactly once, within the limits, for random job sequences', () => {
+test('runs or evicts every accepted job exactly once, within the limits, for random job sequences', async () => {
   const step = fc.oneof(fc.constantFrom('a', 'b', 'c'), fc.constant('end'))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (steps, runningMax) => {
       const { add, dropped, end, names } = rig(runningMax, 5, 3)
       const taken: string[] = []

@@ -1,6 +1,6 @@
 /** Tests which keys a key pattern, or a set of patterns, matches. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { PatternSet } from '../../src/auth/patterns.ts'
 import { cases } from '../support/search.ts'
@@ -42,9 +42,9 @@ describe('a single key pattern', () => {
   })
 })
 
-test('a set of patterns matches a key exactly when one of its patterns does', () => {
+test('a set of patterns matches a key exactly when one of its patterns does', async () => {
   const text = fc.string({ unit: fc.constantFrom('/', 'a', 'b', '*', '\u{1d400}', '\uffff'), maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 12 }), text, (patterns, key) => {
       const many = new PatternSet(patterns)
       const each = patterns.map((pattern) => new PatternSet([pattern]))

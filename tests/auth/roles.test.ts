@@ -1,6 +1,6 @@
 /** Tests the result of PUT and DELETE on a role, for every row of the decision tables. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decideRoleDelete, decideRolePut, type RoleInput } from '../../src/auth/roles.ts'
 import { AuthRig, rights, roleInput } from '../support/auth-rig.ts'
@@ -80,10 +80,10 @@ test('the first update turns null permission lists into empty ones and drops the
   expect(rig.records.role('r')).toEqual({ role: 'r', permissions: rights([], []) })
 })
 
-test('random grants and revokes leave a sorted set of the patterns granted and not revoked', () => {
+test('random grants and revokes leave a sorted set of the patterns granted and not revoked', async () => {
   const some = fc.uniqueArray(fc.constantFrom('/a', '/b*', '/c', '*', ''), { maxLength: 3 })
   const step = fc.record({ grant: some, revoke: some, write: fc.boolean() })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
       const rig = new AuthRig()
       rig.role('r', rights([], []))

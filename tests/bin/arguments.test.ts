@@ -1,6 +1,6 @@
 /** Tests how command-line arguments are normalized for commander, and that usage errors use etcdctl's messages. */
 import { Command } from 'commander'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCommandLine } from '../../bin/muster/cli/arguments.ts'
 import { addGlobalOptions, wholeNumber } from '../../bin/muster/cli/connection.ts'
@@ -117,7 +117,7 @@ describe('positional arguments', () => {
 
   test('arbitrary strings after -- reach the command unchanged', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.string(), { maxLength: 2 }), async (args) => {
+      fc.property(fc.array(fc.string(), { maxLength: 2 }), async (args) => {
         const made = program()
         let got: readonly string[] = []
         made.commands

@@ -31,7 +31,7 @@ test('the Consul API, the client, metrics and DNS still return valid output when
   onTestFinished(() => server.stop())
   const client = new MusterClient({ endpoints: [server.url] })
   onTestFinished(() => client.close())
-  for (const [path, value] of oddKeys(80, cases(200))) await client.set(path, value)
+  for (const [path, value] of await oddKeys(80, cases(200))) await client.set(path, value)
   const describe = (tags) =>
     client.set('/services/web/_meta/good', JSON.stringify({ host: '10.0.0.5', port: 81, priority: 0, tags }))
   await describe([])

@@ -1,5 +1,5 @@
 /** Tests instance records, service names, instance ids and addresses. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { formatAddress, instanceId, parseAddress, serviceName } from '../../src/catalog/names.ts'
 import { makeInstance, parseRecord, renderRecord, type ServiceInstance } from '../../src/catalog/record.ts'
@@ -28,8 +28,8 @@ const instances: fc.Arbitrary<ServiceInstance> = fc.record({
 })
 
 describe('instance records', () => {
-  test('a record survives a round trip through renderRecord and parseRecord', () => {
-    fc.assert(
+  test('a record survives a round trip through renderRecord and parseRecord', async () => {
+    await fc.assert(
       fc.property(instances, (instance) => {
         expect(parseRecord('api', 'i', renderRecord(instance))).toEqual({ ...instance, attrs: { ...instance.attrs } })
       }),

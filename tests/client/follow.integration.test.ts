@@ -1,6 +1,6 @@
 /** Tests that views are always consistent and miss no change, whatever happens between the initial read and the watch. */
 
-import { array, assert, asyncProperty, constantFrom, nat, record } from 'fast-check'
+import { array, assert, constantFrom, nat, property, record } from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
 import { ApiError, type ClientError } from '../../src/client/errors.ts'
@@ -220,7 +220,7 @@ test('a view matches a fresh read after any random sequence of changes', { timeo
   const client = clientOf([`http://127.0.0.1:${http.port}`])
   const tops = constantFrom('/', '/a', '/a/b', '/b/')
   await assert(
-    asyncProperty(changes(NAMES, 12), changes(visible, 25), tops, async (before, after, top) => {
+    property(changes(NAMES, 12), changes(visible, 25), tops, async (before, after, top) => {
       for (const each of before) await apply(client, each)
       const views = client.follow(top)
       try {

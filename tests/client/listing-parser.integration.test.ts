@@ -1,6 +1,6 @@
 /** Tests that the streaming parser splits a listing into nodes regardless of chunk boundaries. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ListedNode, ListingParser } from '../../src/client/keys/listing-parser.ts'
 import { cases } from '../support/search.ts'
@@ -29,8 +29,8 @@ test('emits directories before their children, with their remaining TTL', () => 
   expect(parse(TREE)).toEqual({ nodes: NODES, complete: true })
 })
 
-test('gives the same result for any chunk boundaries', () => {
-  fc.assert(
+test('gives the same result for any chunk boundaries', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 20 }), (cuts) => {
       expect(parse(TREE, cuts)).toEqual({ nodes: NODES, complete: true })
     }),
@@ -43,7 +43,7 @@ interface Tree {
   readonly [name: string]: string | Tree
 }
 
-test('parses randomly generated trees correctly', () => {
+test('parses randomly generated trees correctly', async () => {
   const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 6 }).filter((text) => !text.includes('/'))
   const { tree } = fc.letrec<{ tree: Tree }>((tie) => ({
     tree: fc.dictionary(name, fc.oneof(fc.string({ unit: 'grapheme' }), tie('tree') as fc.Arbitrary<Tree>), {
@@ -62,7 +62,7 @@ test('parses randomly generated trees correctly', () => {
     const named = path === '' ? {} : { key: path }
     return { ...named, dir: true, ...(nodes.length === 0 ? {} : { nodes }), modifiedIndex: 1, createdIndex: 1 }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(tree, fc.array(fc.nat(), { maxLength: 10 }), (generated, cuts) => {
       expected.length = 0
       const text = `${JSON.stringify({ action: 'get', node: toJson('', generated) })}\n`

@@ -1,5 +1,5 @@
 /** Tests taking back all changes after an index in one transaction. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HIDDEN_SEARCHES_MAX } from '../../src/client/keys/past-keys.ts'
 import { commitRevertTo, planRevertTo } from '../../src/client/keys/revert-to.ts'
@@ -86,7 +86,7 @@ test('after any sequence of writes, the keys are those of the index again', asyn
     ),
   )
   const values = () => Object.fromEntries(Object.entries(stored()).filter(([, value]) => value !== null))
-  const property = fc.asyncProperty(fc.array(write), fc.array(write), async (before, after) => {
+  const property = fc.property(fc.array(write), fc.array(write), async (before, after) => {
     await client.delete('/app', { recursive: true }).catch(() => {})
     for (const one of before) await one().catch(() => {})
     await client.set('/app/keep', '1')

@@ -1,5 +1,5 @@
 /** Tests that a view's folder tree matches its nodes, no matter when the folder tree is first requested. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { directoryTreeOf, ViewTree } from '../../src/client/watch/view.ts'
 import { affectsPath } from '../../src/client/watch/watch.ts'
@@ -11,9 +11,9 @@ function flat({ subdirectories: folders, values }, above: string): string[] {
   return [...files, ...[...folders].flatMap(([name, below]) => [above + name, ...flat(below, `${above}${name}/`)])]
 }
 
-test.for(['/', '/a'])('the folder tree of a view of %s matches its nodes after random changes', (top) => {
+test.for(['/', '/a'])('the folder tree of a view of %s matches its nodes after random changes', async (top) => {
   const steps = fc.array(fc.tuple(anyCommand, fc.boolean()), { maxLength: 60, size: 'max' })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const rig = new StoreRig()
       const view = new ViewTree(top, 1_000, 1_000_000)

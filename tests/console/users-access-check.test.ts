@@ -1,6 +1,6 @@
 /** The Users page and the member each implement the permission rules. This property test checks that the two implementations agree. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ApiRole, findGuestGrant, findUserGrant } from '../../console/pages/users/access-check.ts'
 import { guestMayAccess, userMayAccess } from '../../src/auth/access.ts'
@@ -17,9 +17,9 @@ const role = fc.record({ role: fc.constantFrom('one', 'two', ROOT, GUEST), read:
 const roles = fc.uniqueArray(role, { selector: (each) => each.role })
 const question = fc.record({ key: path, write: fc.boolean(), recursive: fc.boolean() })
 
-test('the console finds a matching grant exactly when the member allows the request', () => {
+test('the console finds a matching grant exactly when the member allows the request', async () => {
   const seen = { allowed: 0, refused: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(roles, question, (made, asked) => {
       const book: readonly ApiRole[] = made.map(({ role: name, read, write }) => ({
         role: name,

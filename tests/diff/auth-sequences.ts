@@ -4,7 +4,7 @@
  * Owns: the choice and weights of requests, and the cleanup. The `root` user always has one of two passwords, so that the cleanup can log
  * in.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Side } from './pair.ts'
 import { type Ask, FORM, type Step } from './steps.ts'
 

@@ -7,7 +7,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { isEtcdInstalled, maskAnswer, type RunningEtcd, startEtcd } from '../support/etcd.ts'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
@@ -65,7 +65,7 @@ describe.skipIf(!isEtcdInstalled())('the auth API of etcd 3.4 and muster (skippe
     timeout: 300_000,
   }, async () => {
     const sequence = fc.array(someRequest(), { minLength: 5, maxLength: REQUESTS_MAX })
-    const property = fc.asyncProperty(sequence, async (requests) => {
+    const property = fc.property(sequence, async (requests) => {
       for (const request of requests) {
         const theirs = sortNodes(maskAnswer(await exchange(etcd.port, request), bases.etcd))
         expect(sortNodes(maskAnswer(await exchange(ours.port, request), bases.ours)), request).toBe(theirs)

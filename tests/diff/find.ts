@@ -5,7 +5,7 @@
  * sequence (`run.ts`), comparing responses (`compare.ts`) and intentional differences (`explained.ts`).
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { SEED, sized } from '../support/search.ts'
 import { type Shown, show } from './compare.ts'
 import type { Uses } from './explained.ts'
@@ -69,7 +69,7 @@ export async function findDifference(
     if (run.late) late += 1
     return run.late ? undefined : firstDifference(pair, run.observations, uses, shown)
   }
-  const property = fc.asyncProperty(sequence, async (some) => {
+  const property = fc.property(sequence, async (some) => {
     if (foundMs !== 0 && Date.now() - foundMs > SHRINK_MS_MAX) return true
     const first = await differs(some, HASTY_MS)
     if (first === undefined) return true
@@ -83,8 +83,13 @@ export async function findDifference(
     return false
   })
   const { sequences: numRuns, seed } = search
-  const { counterexample } = await fc.check(property, { numRuns, seed })
-  const [shrunk = []] = counterexample ?? []
+  let shrunk: readonly Step[] = []
+  const keepShrunk: fc.Plugin<[readonly Step[]]> = () => ({
+    onAllRunsComplete: ({ counterexample }) => {
+      shrunk = counterexample?.[0] ?? []
+    },
+  })
+  await fc.assert(property, { numRuns, seed, noDefaultPlugins: true, plugins: [keepShrunk] })
   await withoutNeedless(shrunk, async (some) => {
     const difference = Date.now() - foundMs > SHRINK_MS_MAX ? undefined : await differs(some, PATIENT_MS)
     report = difference ?? report

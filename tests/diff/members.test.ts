@@ -2,7 +2,7 @@
  * Tests that etcd and muster respond identically to membership changes, on disposable clusters. Adding a member that never starts costs
  * etcd its quorum, so an add always comes last. Uses one cluster per 500 of the usual sequences.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { searchFromEnvironment } from './find.ts'
 import { inOneOrder } from './json-text.ts'
@@ -60,10 +60,9 @@ const script = fc
 const missing = whyNoEtcd()
 const search = searchFromEnvironment(1 / 500)
 const clusters = Math.max(CLUSTERS_MIN, search.sequences)
+const scripts = await fc.sample(script, { numRuns: clusters, seed: search.seed })
 
-test
-  .skipIf(missing !== undefined)
-  .each(fc.sample(script, { numRuns: clusters, seed: search.seed }).map((steps, at) => ({ at, steps })))(
+test.skipIf(missing !== undefined).each(scripts.map((steps, at) => ({ at, steps })))(
   `etcd and muster respond identically to membership changes, run $at (TEST_SEED=${search.seed})${missing === undefined ? '' : ` (skipped: ${missing})`}`,
   async ({ steps }) => {
     const pair = await Pair.start()

@@ -3,7 +3,7 @@
  *
  * Owns: the lists. All strings are Latin-1, exactly as sent on the wire.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Ask, FORM, type Raw } from './steps.ts'
 
 /** What may follow the try's own directory in a path. */

@@ -4,7 +4,7 @@
  * Owns: the choice and weights of requests. Uses few names and values, so that requests often touch the same keys. Leaves to others:
  * unusual paths and values (`odd.ts`) and the bytes on the wire (`steps.ts`).
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { BOOLEANS, elsewhere, jsonRequest, NOISE, oddPath, raw, TTLS, UINTS, VALUES } from './odd.ts'
 import { type Ask, FORM, type Step } from './steps.ts'
 

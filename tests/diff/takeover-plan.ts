@@ -3,7 +3,7 @@
  *
  * Owns: the kinds of steps and their weights. Leaves to others: executing the steps (`takeover-life.ts`).
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const oneOf = fc.constantFrom
 /** Mostly few keys in fixed directories, so that requests meet keys that exist. */
@@ -62,6 +62,7 @@ const anyPlan = fc.record({
 
 export type TakeoverPlan = Drawn<typeof anyPlan>
 
-export function planOf(seed: number): TakeoverPlan {
-  return fc.sample(fc.noBias(anyPlan), { seed, numRuns: 1 })[0] as TakeoverPlan
+export async function planOf(seed: number): Promise<TakeoverPlan> {
+  const [plan] = await fc.sample(fc.noBias(anyPlan), { seed, numRuns: 1 })
+  return plan as TakeoverPlan
 }

@@ -101,7 +101,7 @@ describe.skipIf(!isEtcdInstalled())('takeover after random etcd operations (skip
     'muster serves the same keys, events, members and users as etcd (seed %d)',
     { timeout: MS_MAX },
     async (seed) => {
-      const plan = planOf(seed)
+      const plan = await planOf(seed)
       const life = new EtcdLife(plan, places, await scratchDir(), count)
       onTestFinished(() => life.stop('kill'))
       onTestFailed(async () => {

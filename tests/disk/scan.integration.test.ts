@@ -2,7 +2,7 @@
 
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Files } from '../../src/disk/files.ts'
 import { createLevelDb } from '../../src/disk/leveldb/checkpoint-db.ts'
@@ -81,7 +81,7 @@ const ROW: fc.Arbitrary<Row> = fc.oneof(
 test('a direct scan of the files returns the same rows as LevelDB', async () => {
   const lives = fc.array(fc.array(fc.array(ROW, { maxLength: 40 }), { maxLength: 8 }), { minLength: 1, maxLength: 6 })
   await fc.assert(
-    fc.asyncProperty(lives, async (batches) => {
+    fc.property(lives, async (batches) => {
       const { directory, files } = await written(batches)
       expect(await scanned(files)).toEqual(await viewed(directory))
     }),
@@ -114,8 +114,8 @@ test('fails with MUSTER_DATA_DAMAGED instead of skipping rows when a table file 
   await expect(scanned(files)).rejects.toMatchObject(refusal)
 })
 
-test('Snappy decompression of random bytes returns the declared length or throws a FieldError', () => {
-  fc.assert(
+test('Snappy decompression of random bytes returns the declared length or throws a FieldError', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       // A length that fits into memory, then anything.
       const packed = Buffer.from([20, ...bytes])

@@ -1,6 +1,6 @@
 /** Tests that the linearizability checker finds a valid order if one exists, and reports a violation otherwise. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { cases } from '../support/search.ts'
 import type { AnswerBody, Asked } from './ask.ts'
@@ -65,11 +65,11 @@ const histories = fc
     })
   })
 
-test('accepts random histories that are linearizable by construction', () => {
-  fc.assert(fc.property(histories, (operations) => checkLinearizable(operations).is === 'linearizable'))
+test('accepts random histories that are linearizable by construction', async () => {
+  await fc.assert(fc.property(histories, (operations) => checkLinearizable(operations).is === 'linearizable'))
 })
 
-test('agrees with a brute-force search through all orders', () => {
+test('agrees with a brute-force search through all orders', async () => {
   const odd = fc.tuple(histories, fc.nat(), fc.nat()).map(([operations, from, to]) => {
     // One read tells what another operation left: sometimes possible, sometimes not.
     const changed = [...operations]
@@ -78,7 +78,7 @@ test('agrees with a brute-force search through all orders', () => {
     changed[at] = read(calledMs, returnedMs, `v${to % changed.length}`)
     return changed.slice(0, 7)
   })
-  fc.assert(
+  await fc.assert(
     fc.property(odd, (operations) => {
       expect(checkLinearizable(operations).is).toBe(hasOrder(operations, null) ? 'linearizable' : 'wrong')
     }),

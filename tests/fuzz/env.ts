@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { parse } from 'dotenv'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { ConfigError } from '../../src/agents/apply/errors.ts'
 import { writeDocument } from '../../src/agents/apply/write.ts'
 import { documentOf, LONG_CHARS, pairsIn } from './flat-file.ts'

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { Duplex } from 'node:stream'
 import { setImmediate } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { FastPathParser } from '../../src/http/fast-path/request.ts'
 import { keyIn, parseTarget } from '../../src/http/request/target.ts'
 import { damaged, type Properties, pumped, soup } from './target.ts'
@@ -111,7 +111,7 @@ async function agree(reader: FastPathParser, text: string): Promise<void> {
 }
 
 export const properties: Properties = {
-  'Node.js reads the same requests from one connection': fc.asyncProperty(
+  'Node.js reads the same requests from one connection': fc.property(
     fc.array(fc.oneof(request, damaged(request, PIECES)), { minLength: 1, maxLength: 3 }),
     async (packets) => {
       const reader = new FastPathParser()

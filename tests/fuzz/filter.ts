@@ -1,6 +1,6 @@
 /** Fuzzes Consul filter expressions. A valid expression selects what its syntax tree specifies, and any other text gives a 400 error. */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseFilters } from '../../src/http/consul/filter.ts'
 import { HttpError } from '../../src/http/routing/errors.ts'
 import { damaged, type Properties, pumped, soup } from './target.ts'

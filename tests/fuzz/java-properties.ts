@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Pairs, pairsIn } from './flat-file.ts'
 import { PIECES, properties as withoutJava } from './properties.ts'
 import { type Properties, soup } from './target.ts'
@@ -27,7 +27,7 @@ function isStorable(pairs: Pairs): boolean {
 
 export const properties: Properties = {
   ...withoutJava,
-  'a file is read as Java reads it': fc.asyncProperty(soup(PIECES, 14), async (text) => {
+  'a file is read as Java reads it': fc.property(soup(PIECES, 14), async (text) => {
     // Of a last line that is one backslash, Java makes an empty name. muster passes over it.
     fc.pre(!/(^|[\r\n])[ \t\f]*\\[\r\n]?$/.test(text))
     const theirs = await readByJava(text)

@@ -1,5 +1,5 @@
 /** A short, seeded version of the fuzzing in `parsers.long.test.ts`. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, test } from 'vitest'
 import { cases } from '../support/search.ts'
 import { properties as env } from './env.ts'

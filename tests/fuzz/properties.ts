@@ -1,6 +1,6 @@
 /** Fuzzes the Java properties parser against our own exporter. `java-properties.ts` compares with Java itself. */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { writeDocument } from '../../src/agents/apply/write.ts'
 import { anyText } from '../support/any-text.ts'
 import { documentOf, LONG_CHARS, pairsIn } from './flat-file.ts'

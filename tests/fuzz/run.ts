@@ -1,5 +1,5 @@
 /** `node tests/fuzz/run.ts PARSER SECONDS`: gives each property of one parser an equal share of the time, with one seed after another. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { SEED } from '../support/search.ts'
 
 const RUNS_PER_SEED = 50

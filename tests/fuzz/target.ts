@@ -1,10 +1,10 @@
 /** Code shared by the fuzzers of our own parsers: the input generators, and the time limit for one input. */
 import assert from 'node:assert/strict'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { cpuMs } from '../support/cpu-time.ts'
 
 /** By the behaviour that each of them checks. */
-export type Properties = Readonly<Record<string, fc.IRawProperty<unknown[]>>>
+export type Properties = Readonly<Record<string, fc.Property<unknown[]>>>
 
 /** Linear work on the longest input takes a tenth of this, and quadratic work ten times as much. */
 const INPUT_CPU_MS_MAX = 1000

@@ -1,7 +1,7 @@
 /** Tests that peer messages survive encoding and decoding, and that an invalid message is rejected with the name of the bad field. */
 
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import {
@@ -60,8 +60,8 @@ function refusedField(content: Buffer): string | undefined {
 }
 
 describe('codec', () => {
-  test('round-trips every kind of message through a frame', () => {
-    fc.assert(
+  test('round-trips every kind of message through a frame', async () => {
+    await fc.assert(
       fc.property(fc.array(streamMessage, { maxLength: 6 }), (messages) => {
         const frame = new FrameEncoder().encode(messages)
         const whole = Buffer.concat(frame.parts)
@@ -74,8 +74,8 @@ describe('codec', () => {
     )
   })
 
-  test('round-trips every snapshot message', () => {
-    fc.assert(
+  test('round-trips every snapshot message', async () => {
+    await fc.assert(
       fc.property(snapshotMessage, (message) => {
         expect(decodeInstallSnapshot(encodeInstallSnapshot(message), FROM, TO)).toEqual(message)
       }),
@@ -133,7 +133,7 @@ describe('codec', () => {
     }
   })
 
-  test('rejects an arbitrary value in any field unless it is valid for that field', () => {
+  test('rejects an arbitrary value in any field unless it is valid for that field', async () => {
     const odd = fc.oneof(
       fc.constantFrom<unknown>(
         null,
@@ -156,7 +156,7 @@ describe('codec', () => {
       fc.constantFrom<unknown>(Number.NaN, Number.POSITIVE_INFINITY, 1e308, 0xffffffff, 'a1', ['a1'], ['A1'], ['0']),
       fc.anything({ maxDepth: 2 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(streamMessage, fc.nat(), odd, (message, at, value) => {
         const { envelope, sections } = open(encode([message]))
         const fields = envelope[0] as unknown[]
@@ -175,8 +175,8 @@ describe('codec', () => {
     )
   })
 
-  test('rejects a message with an extra or a missing field', () => {
-    fc.assert(
+  test('rejects a message with an extra or a missing field', async () => {
+    await fc.assert(
       fc.property(streamMessage, fc.boolean(), (message, more) => {
         const { envelope, sections } = open(encode([message]))
         if (more) envelope[0]?.push(0)
@@ -186,8 +186,8 @@ describe('codec', () => {
     )
   })
 
-  test('either rejects a frame with corrupted bytes or decodes it to well-formed messages', () => {
-    fc.assert(
+  test('either rejects a frame with corrupted bytes or decodes it to well-formed messages', async () => {
+    await fc.assert(
       fc.property(
         fc.array(streamMessage, { maxLength: 3 }),
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 }),
@@ -203,8 +203,8 @@ describe('codec', () => {
     )
   })
 
-  test('handles random bytes without an unexpected error', () => {
-    fc.assert(
+  test('handles random bytes without an unexpected error', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         void refusedField(Buffer.from(bytes))
         const withLength = Buffer.concat([Buffer.from([Math.min(bytes.length, 255), 0, 0, 0]), bytes])
@@ -331,8 +331,8 @@ describe('codec', () => {
   })
 })
 
-test('a decoded entry does not retain the read buffer of the TLS socket', () => {
-  fc.assert(
+test('a decoded entry does not retain the read buffer of the TLS socket', async () => {
+  await fc.assert(
     fc.property(streamMessage, (message) => {
       const block = Buffer.alloc(1024 * 1024)
       const [decoded] = decodeFrame(block.subarray(0, encode([message]).copy(block)), FROM, TO)

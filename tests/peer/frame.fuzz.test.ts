@@ -1,6 +1,6 @@
 /** Tests that frames are decoded however the stream is split into chunks, and that random bytes can at worst end the stream. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder, KEEP_ALIVE_FRAME } from '../../src/peer/frame.ts'
 import { cpuMs } from '../support/cpu-time.ts'
@@ -35,8 +35,8 @@ function decode(chunks: readonly Buffer[]): Buffer[] {
 const contents = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 })
 
 describe('frame decoder', () => {
-  test('decodes the original frames wherever the stream is split', () => {
-    fc.assert(
+  test('decodes the original frames wherever the stream is split', async () => {
+    await fc.assert(
       fc.property(contents, fc.array(fc.nat(10_000), { maxLength: 40 }), (frames, places) => {
         const stream = Buffer.concat(frames.map(framed))
         const decoded = decode(cutAt(stream, places))
@@ -59,8 +59,8 @@ describe('frame decoder', () => {
     expect(decoded[0]?.equals(first)).toBe(true)
   })
 
-  test('either decodes random bytes as frames or throws MUSTER_PEER_BAD_FRAME', () => {
-    fc.assert(
+  test('either decodes random bytes as frames or throws MUSTER_PEER_BAD_FRAME', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }), (chunks) => {
         try {
           for (const frame of decode(chunks.map((chunk) => Buffer.from(chunk)))) {

@@ -1,6 +1,6 @@
 /** Tests that incompatible members reject each other's handshake with an error that names the mismatch. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   checkHandshakeRequest,
@@ -121,9 +121,9 @@ describe('handshake request', () => {
     },
   )
 
-  test('returns a 4xx status and a short message when it rejects random headers', () => {
+  test('returns a 4xx status and a short message when it rejects random headers', async () => {
     const header = fc.oneof(fc.constantFrom('', '3-4', 'c1', 'a', 'b', '100', '1000'), fc.string())
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.constantFrom(...Object.keys(fromAlice)), header), (headers) => {
         const answer = checkHandshakeRequest(headers, bob, everybody)
         if ('from' in answer) return

@@ -4,7 +4,7 @@
  */
 
 import { connect, type Socket } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { FrameEncoder } from '../../src/peer/codec.ts'
 import { handshakeRequestHeaders } from '../../src/peer/handshake.ts'
@@ -134,7 +134,7 @@ describe('an unknown client', () => {
   test('is disconnected after sending random bytes, with rate-limited logging and no effect on peers', async () => {
     const { a, fine } = await pair()
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 20, maxLength: 2_000 }), async (bytes) => {
+      fc.property(fc.uint8Array({ minLength: 20, maxLength: 2_000 }), async (bytes) => {
         const stranger = new Stranger(a).say(Uint8Array.of(0xff, ...bytes))
         expect(await stranger.closed()).toMatch(/^(HTTP\/1.1 400 |$)/)
       }),

@@ -1,7 +1,7 @@
 /** Tests that control characters in untrusted text are escaped on a terminal, in messages and in both log formats. */
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { renderStatus } from '../../bin/muster/cluster/status-table.ts'
 import { formatInstances } from '../../bin/muster/services/instance-text.ts'
@@ -15,11 +15,11 @@ const ESCAPE = '\u001b'
 /** Clears the screen, begins a line, turns the direction. */
 const NASTY = `a${ESCAPE}[2Jb\nc\r\u202ed\u0085`
 
-test('escapes invisible and control characters as JSON does, and keeps other Unicode text', () => {
+test('escapes invisible and control characters as JSON does, and keeps other Unicode text', async () => {
   expect(printable(NASTY)).toBe('a\\u001b[2Jb\\nc\\r\\u202ed\\u0085')
   expect(printable('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')).toBe('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')
   expect(printableLines(`one\n\ttwo${ESCAPE}`)).toBe('one\n\ttwo\\u001b')
-  fc.assert(
+  await fc.assert(
     fc.property(anyText(), (text) => {
       expect(printable(text)).not.toMatch(/[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u)
     }),

@@ -1,7 +1,7 @@
 /** Tests the in-memory Raft log: index tracking, merging, truncation, compaction and byte limits. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { entryBytes, RaftLog } from '../../src/raft/log.ts'
 import type { Term } from '../../src/raft/types.ts'
@@ -277,9 +277,9 @@ describe('compaction and snapshots', () => {
   })
 })
 
-test('merging gives the same result as a naive model of the log', () => {
+test('merging gives the same result as a naive model of the log', async () => {
   const runs = fc.array(fc.tuple(fc.nat(6), fc.array(fc.nat(1), { maxLength: 4 })), { maxLength: 12 })
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (messages) => {
       const log = makeLog([])
       let naive: Term[] = []

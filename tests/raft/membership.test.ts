@@ -1,5 +1,5 @@
 /** Tests voters and learners: ordering, majorities and single-member changes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { applyChange, majority, majorityIndex, makeMembership, tallyVotes } from '../../src/raft/membership.ts'
 import type { MembershipChange } from '../../src/raft/types.ts'
@@ -31,8 +31,8 @@ test.each([
   expect(majority(voters)).toBe(needed)
 })
 
-test('majorityIndex() returns the highest index that a majority has reached', () => {
-  fc.assert(
+test('majorityIndex() returns the highest index that a majority has reached', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (values) => {
       const reached = (index: number) => values.filter((value) => value >= index).length >= majority(values.length)
       const index = majorityIndex([...values])
@@ -91,9 +91,9 @@ describe('applyChange', () => {
     expect(applyChange(before, change('demote', '1'))).toBe(before)
   })
 
-  test('guarantees that any majority before a change overlaps any majority after it', () => {
+  test('guarantees that any majority before a change overlaps any majority after it', async () => {
     const ids = fc.subarray(['1', '2', '3', '4', '5', '6', '7'], { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         ids,
         fc.constantFrom('addVoter', 'remove', 'demote'),

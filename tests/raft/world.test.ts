@@ -6,7 +6,7 @@
  * that fast-check found.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { SEED, sized } from '../support/search.ts'
 import type { Act } from './world.ts'
@@ -54,44 +54,34 @@ function run(voters: string, spares: string, schedule: Schedule): World {
   return world
 }
 
-function check(voters: string, spares: string, services: Odds): void {
+async function check(voters: string, spares: string, services: Odds): void {
   const property = fc.property(schedules(services), (schedule) => run(voters, spares, schedule).calm())
-  fc.assert(property, { seed, numRuns })
+  await fc.assert(property, { seed, numRuns })
 }
 
 /** For long stretches, and for machines that do much else. */
 const TIMEOUT_MS = 60_000 + numRuns * 100
 
 describe(`Raft under random fault schedules (seed ${seed})`, () => {
-  test(
-    'stays safe and recovers with three members',
-    () => {
-      check('123', '', {})
-    },
-    TIMEOUT_MS,
-  )
+  test('stays safe and recovers with three members', () => check('123', '', {}), TIMEOUT_MS)
 
   test(
     'stays safe and recovers with five members, reads, leadership transfers and compaction',
-    () => {
-      check('12345', '', { read: 20, transfer: 4, compact: 10, clock: 20 })
-    },
+    () => check('12345', '', { read: 20, transfer: 4, compact: 10, clock: 20 }),
     TIMEOUT_MS,
   )
 
   test(
     'stays safe and recovers while members are added and removed',
-    () => {
-      check('123', '456', { read: 20, transfer: 4, compact: 10, clock: 20, change: 40 })
-    },
+    () => check('123', '456', { read: 20, transfer: 4, compact: 10, clock: 20, change: 40 }),
     TIMEOUT_MS,
   )
 
   test(
     'most generated schedules commit entries despite the faults',
-    () => {
+    async () => {
       // This checks the generator, not Raft. With a fresh seed, so small a sample would sometimes fail by chance.
-      const drawn = fc.sample(schedules({}), { seed: 1, numRuns: 30 })
+      const drawn = await fc.sample(schedules({}), { seed: 1, numRuns: 30 })
       const busy = drawn.filter((schedule) => run('123', '', schedule).appliedIndex >= 10)
       expect(busy.length).toBeGreaterThan(15)
     },

@@ -5,7 +5,7 @@
  * The environment variables `TEST_SEED` and `RAFT_RUNS` select different runs.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'vitest'
 import type { Message } from '../../src/raft/message.ts'
 import type { Raft } from '../../src/raft/raft.ts'
@@ -79,8 +79,8 @@ function run(raft: Raft, act: Act): void {
   } else raft.step(act)
 }
 
-test('no message that can be decoded trips an assertion', () => {
-  fc.assert(
+test('no message that can be decoded trips an assertion', async () => {
+  await fc.assert(
     fc.property(fc.boolean(), fc.array(acts, { maxLength: 40, size: 'max' }), (compacted, steps) => {
       const raft = compacted
         ? makeRaft({ snapshot: { index: 3, term: 1 }, log: [1, 2, 2, 3], commitIndex: 6, voters: '123' })

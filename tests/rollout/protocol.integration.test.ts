@@ -2,7 +2,7 @@
  * Tests rollout decisions under a seeded schedule. Any participant may act as coordinator at any time, and all have a stale view of the
  * store. Transactions arrive late or lose their responses, and participants join, die or are presumed dead.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { CoordinatorMachine } from '../../src/rollout/coordinator.ts'
 import { needsNewRound } from '../../src/rollout/new-round.ts'
@@ -163,7 +163,7 @@ const event = fc.tuple(
   fc.nat(4).map((n) => n === 4),
 )
 
-test('a bad version reaches only one participant, and the next good one reaches all after any faults', () => {
+test('a bad version reaches only one participant, and the next good one reaches all after any faults', async () => {
   let rounds = 0
   const property = fc.property(
     fc.integer({ min: 1, max: COPIES_MAX }),
@@ -189,7 +189,7 @@ test('a bad version reaches only one participant, and the next good one reaches 
       })
     },
   )
-  fc.assert(property, { numRuns: cases(150) })
+  await fc.assert(property, { numRuns: cases(150) })
   expect(rounds).toBeGreaterThan(cases(150))
 })
 

@@ -4,7 +4,7 @@
  * `SIM_SCHEDULES=n` sets how many to try. Numbers in a step are taken modulo the number of choices, so that every list is a valid schedule.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { asFailure } from './failure.ts'
 import { mustSettle } from './progress.ts'
@@ -62,8 +62,7 @@ async function play(seed: number, members: number, schedule: readonly Step[]): P
 }
 
 test('no schedule of faults breaks safety, and a healed cluster makes progress', async () => {
-  const property = fc.asyncProperty(fc.nat(1000), fc.constantFrom(3, 3, 5), steps, play)
-  const outcome = await fc.check(property, { numRuns: SCHEDULES })
+  const property = fc.property(fc.nat(1000), fc.constantFrom(3, 3, 5), steps, play)
   // The report names seed, path and the shortest schedule found.
-  expect(outcome.failed ? fc.defaultReportMessage(outcome) : '').toBe('')
+  await expect(fc.assert(property, { numRuns: SCHEDULES })).resolves.toBeUndefined()
 })

@@ -3,7 +3,7 @@
  * the log.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/store/commands/command.ts'
 import type { Event } from '../../src/store/events/event.ts'
@@ -89,7 +89,7 @@ async function expectSame(
 
 test('a state loaded from disk and a state received as a snapshot both equal the live state', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
       const disk = new SavedStore()
       const rig = new StoreRig(options)
       for (const step of steps) await run(rig, disk, step)
@@ -108,7 +108,7 @@ test('a state loaded from disk and a state received as a snapshot both equal the
 
 test('replaying the log on top of the last checkpoint reproduces the live state', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
       const disk = new SavedStore()
       const rig = new StoreRig(options)
       const log: { clockMs: number; asked: Command | undefined }[] = []

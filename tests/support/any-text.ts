@@ -2,7 +2,7 @@
  * Generates random text from any code points. Avoids fast-check's `unit: 'binary'`, which builds a map of all 1.1 million code points that
  * stays in the worker's memory.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const SURROGATES = { first: 0xd800, count: 0x800 }
 

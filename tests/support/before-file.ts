@@ -1,7 +1,7 @@
 /** Setup and teardown for each test file. */
 
 import { globSync, readFileSync, rmSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, vi } from 'vitest'
 import { setClockOffset } from '../../src/http/response/date.ts'
 import { takeCost } from './cost.ts'

@@ -16,14 +16,7 @@ import { TcpProxy } from './tcp-proxy.ts'
 const PROGRAM = join(ROOT, 'tests/support/fence-contender.ts')
 
 export type Fault =
-  | 'kill leader'
-  | 'kill follower'
-  | 'pause member'
-  | 'cut'
-  | 'stall'
-  | 'isolate'
-  | 'pause contender'
-  | 'kill contender'
+  'kill leader' | 'kill follower' | 'pause member' | 'cut' | 'stall' | 'isolate' | 'pause contender' | 'kill contender'
 
 export interface RigOptions {
   readonly mode: 'lock' | 'election'

@@ -1,5 +1,5 @@
 /** Malformed keys under `/services`, as a buggy program might write them. Contains no assertions. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { SEED } from './search.ts'
 
 const NAMES = [
@@ -33,7 +33,7 @@ const HOSTS = [...TEXTS, '[1]:', ':::', 'a:b', 'a@b', '{a}', 'fe80::1%lo']
 const NUMBERS = [1e20, 1e308, 2 ** 63, 2 ** 31, 65_536, -1, 0, 0.5, '7', null, [], {}]
 
 /** `[path, value]`, in the service `web` and in others. Those that are instances are at this port of loopback. */
-export function oddKeys(port: number, count: number): (readonly [string, string])[] {
+export async function oddKeys(port: number, count: number): Promise<(readonly [string, string])[]> {
   console.log(`odd records: TEST_SEED=${SEED}`)
   const number = fc.constantFrom(...NUMBERS)
   const text = fc.oneof(fc.constantFrom(...TEXTS), number)
@@ -44,7 +44,7 @@ export function oddKeys(port: number, count: number): (readonly [string, string]
   }
   const record = (more) => JSON.stringify({ host: '127.0.0.1', port, ...more })
   const values = [
-    ...fc.sample(fc.record(fields, { requiredKeys: [] }), { seed: SEED, numRuns: count }).map(record),
+    ...(await fc.sample(fc.record(fields, { requiredKeys: [] }), { seed: SEED, numRuns: count })).map(record),
     ...HOSTS.flatMap((host) =>
       /^[\w-]{1,255}$/.test(host) ? [] : [record({ host }), `${host}:${port}`.toWellFormed()],
     ),

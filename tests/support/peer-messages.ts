@@ -1,6 +1,6 @@
 /** Arbitrary messages between members, for properties of the codec. */
 import { crc32 } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { InstallSnapshot, Message } from '../../src/raft/message.ts'
 import type { Entry, EntryKind, MemberId, Proposal } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'

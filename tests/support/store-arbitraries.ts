@@ -3,7 +3,7 @@
  *
  * Defines the commands and their probabilities. A step is plain data, so a failing run shrinks to a few steps.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Command, Ttl } from '../../src/store/commands/command.ts'
 import { WALL_MS } from './store-rig.ts'
 

@@ -7,7 +7,7 @@
  * down to the last level. Nothing is synced, because the operating system still writes out the data of a killed process.
  */
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Row } from '../../src/store/saving/rows.ts'
 import { openSmallLevel } from './small-level.ts'
 
@@ -39,7 +39,7 @@ const STEP = fc.oneof(
 
 const [directory = '', seed = '0'] = process.argv.slice(2)
 const db = await openSmallLevel(directory)
-for (const step of fc.sample(STEP, { seed: Number(seed), numRuns: 120 })) {
+for (const step of await fc.sample(STEP, { seed: Number(seed), numRuns: 120 })) {
   if (typeof step === 'number') await db.compactRange(Buffer.from(`n/${step}`), Buffer.from(`n/${step}~`))
   else if (typeof step === 'string') db.snapshot()
   else await db.batch([...step])

@@ -26,8 +26,7 @@ import { majorityOf, memberNameOf, quorumOf } from './findings.ts'
 import { buildStartCommand } from './start-command.ts'
 
 export type MemberAction =
-  | { readonly kind: 'add' }
-  | { readonly kind: 'remove' | 'transferLeadership'; readonly member: ClusterMember }
+  { readonly kind: 'add' } | { readonly kind: 'remove' | 'transferLeadership'; readonly member: ClusterMember }
 
 export interface MembershipDialogProps {
   readonly report: ClusterOverview

@@ -12,7 +12,9 @@ export class WorkerPool {
   /** Resolves when the task has started. @throws the error of an earlier task. */
   async add(task: () => Promise<void>): Promise<void> {
     const failure = this.#failure
-    void this.#queue.add(() => failure.signal.aborted || task().catch((error: unknown) => failure.abort(error)))
+    void this.#queue.add(async () => {
+      if (!failure.signal.aborted) await task().catch((error: unknown) => failure.abort(error))
+    })
     if (this.#queue.size > 0) await this.#queue.onEmpty()
     this.throwIfFailed()
   }

@@ -6,11 +6,7 @@
 import { CodedError } from '../../platform/coded-error.ts'
 
 export type CoordinationErrorCode =
-  | 'MUSTER_SESSION_LOST'
-  | 'MUSTER_SESSION_CLOSED'
-  | 'MUSTER_SESSION_FULL'
-  | 'MUSTER_LOCK_LOST'
-  | 'MUSTER_LOCK_RELEASED'
+  'MUSTER_SESSION_LOST' | 'MUSTER_SESSION_CLOSED' | 'MUSTER_SESSION_FULL' | 'MUSTER_LOCK_LOST' | 'MUSTER_LOCK_RELEASED'
 
 /** `definite` and `retriable` for each code. An ended session never recovers, but a lost lock can be acquired again. */
 const TRAITS_BY_CODE: Readonly<

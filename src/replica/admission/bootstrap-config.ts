@@ -36,9 +36,7 @@ export interface BootstrapStatus {
 
 /** The chosen bootstrap config, or this member's next acceptor state. Undefined while it has to wait for the others. */
 export type BootstrapStep =
-  | { readonly chosen: BindingTableData }
-  | { readonly pledge: BootstrapAcceptorState }
-  | undefined
+  { readonly chosen: BindingTableData } | { readonly pledge: BootstrapAcceptorState } | undefined
 
 /**
  * Computes this member's next Paxos step.

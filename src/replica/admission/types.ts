@@ -89,8 +89,7 @@ export interface JoinRequest {
 
 /** `done` guarantees nothing, so the joining member probes the cluster again. */
 export type JoinResponse =
-  | { readonly kind: 'done' | 'removed' }
-  | { readonly kind: 'retryLater'; readonly reason: string }
+  { readonly kind: 'done' | 'removed' } | { readonly kind: 'retryLater'; readonly reason: string }
 
 /** Whether both lists have the same URLs, in any order. Only `localhost` is resolved, so that startup does not depend on DNS. */
 export function sameUrls(a: readonly string[], b: readonly string[]): boolean {

@@ -13,9 +13,7 @@ import type { MemberChange, MemberChangeRejection, MemberRequest } from './membe
 
 /** The result of a change: applied, rejected when its entry was applied, or failed before that. */
 export type MemberChangeResult =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly refusal: MemberChangeRejection }
-  | RequestFailure
+  { readonly ok: true } | { readonly ok: false; readonly refusal: MemberChangeRejection } | RequestFailure
 
 interface PendingMemberChange {
   readonly request: MemberRequest

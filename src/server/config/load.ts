@@ -38,8 +38,7 @@ type ReadFile = (path: string) => string
 
 /** `warnings` are messages for the log, in no particular order. */
 export type ConfigLoadResult =
-  | { readonly config: Config; readonly warnings: readonly string[] }
-  | { readonly exit: ExitResult }
+  { readonly config: Config; readonly warnings: readonly string[] } | { readonly exit: ExitResult }
 
 /**
  * Loads the settings of a member.

@@ -162,12 +162,7 @@ export interface RaiseLevelCommand {
 
 /** The writes that one request to `/v2/keys` can make. */
 export type KeyCommand =
-  | SetCommand
-  | CreateCommand
-  | UpdateCommand
-  | CompareAndSwapCommand
-  | DeleteCommand
-  | CompareAndDeleteCommand
+  SetCommand | CreateCommand | UpdateCommand | CompareAndSwapCommand | DeleteCommand | CompareAndDeleteCommand
 
 /** One change of a transaction. Its path must be known in advance, so it is never `inOrder`. */
 export type TransactionChange = KeyCommand

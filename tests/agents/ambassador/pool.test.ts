@@ -1,5 +1,5 @@
 /** Tests how the ambassador's pool picks the backend for the next connection. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Backend, BackendPool } from '../../../src/agents/ambassador/pool.ts'
 import type { BalanceAlgorithm } from '../../../src/agents/ambassador/settings.ts'
@@ -32,8 +32,8 @@ describe('round-robin balancing', () => {
     expect(choices(poolOf('round-robin', instance('a', { weight: 3 }), instance('b')), 8)).toBe('aabaaaba')
   })
 
-  test('picks each backend exactly as many times as its weight in one round', () => {
-    fc.assert(
+  test('picks each backend exactly as many times as its weight in one round', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 8 }), (weights) => {
         const pool = poolOf(
           'round-robin',

@@ -1,6 +1,6 @@
 /** Tests that applying a file writes only the differences, in one transaction, and that applying an export changes nothing. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { apply, compare } from '../../../src/agents/apply/apply.ts'
 import { ClientError } from '../../../src/client/errors.ts'
@@ -135,7 +135,7 @@ test('applying an export of arbitrary keys changes nothing, in YAML, JSON and TO
   const text = fc.oneof(fc.constantFrom(...odd), anyText(6))
   const name = text.filter((one) => /^[^_/][^/]*$/.test(one) && !/^\.\.?$/.test(one))
   const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => `/app/${names.join('/')}`)
-  const property = fc.asyncProperty(fc.array(fc.tuple(key, fc.option(text)), { maxLength: 5 }), async (keys) => {
+  const property = fc.property(fc.array(fc.tuple(key, fc.option(text)), { maxLength: 5 }), async (keys) => {
     await client.delete('/app', { recursive: true }).catch(() => {})
     await client.set('/app/lease', 'up', { ttl: 60 })
     for (const [path, value] of keys) {

@@ -1,6 +1,6 @@
 /** Tests that an applied document is read back unchanged. Independent libraries write the input files and parse the exports. */
 import { parse as parseEnv } from 'dotenv'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as toml from 'smol-toml'
 import { expect, test, vi } from 'vitest'
 import * as yaml from 'yaml'
@@ -100,7 +100,7 @@ test.for(Object.keys(FORMATS))(
   async (format) => {
     const { client } = await startChanges()
     const [arbitrary, write, read] = FORMATS[format]
-    const property = fc.asyncProperty(arbitrary, arbitrary, async (before, value) => {
+    const property = fc.property(arbitrary, arbitrary, async (before, value) => {
       await client.delete('/app', { recursive: true }).catch(() => {})
       await put(client, wanted(write(before), format))
       const first = await exported(client, format)

@@ -1,7 +1,7 @@
 /** Checks the export and the parsing of `.env` files against real shells. */
 import { execFileSync } from 'node:child_process'
 import { parse } from 'dotenv'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { readText } from '../../../src/agents/apply/source.ts'
 import { writeDocument } from '../../../src/agents/apply/write.ts'
@@ -32,8 +32,8 @@ function succeeds(work: () => unknown, refusal: RegExp): boolean {
   }
 }
 
-describe.for(['sh', 'bash'])(`.env files in %s (seed ${SEED})`, (shell) => {
-  const values = ["k7'Qx$zR2", "Don't `q`", "it's $(q)", ...sample(text)]
+describe.for(['sh', 'bash'])(`.env files in %s (seed ${SEED})`, async (shell) => {
+  const values = ["k7'Qx$zR2", "Don't `q`", "it's $(q)", ...(await sample(text))]
 
   test('the shell and dotenv read an env export alike, and only values with an apostrophe are rejected', async () => {
     const taken = values.filter(
@@ -57,7 +57,8 @@ describe.for(['sh', 'bash'])(`.env files in %s (seed ${SEED})`, (shell) => {
     'the shell and the parser agree on every file that parses as %s without a warning',
     async (format) => {
       const part = fc.tuple(fc.constantFrom('', "'", '"'), text).map(([quote, inner]) => quote + inner + quote)
-      const files = sample(fc.tuple(fc.constantFrom('', 'export '), fc.array(part, { minLength: 1, maxLength: 2 })))
+      const line = fc.tuple(fc.constantFrom('', 'export '), fc.array(part, { minLength: 1, maxLength: 2 }))
+      const files = (await sample(line))
         .map(([head, parts]) => `${head}V=${parts.join('')}\n`)
         // A further line of a value without quotes is no part of the assignment.
         .filter((file) => !/\n(\s*\u00a0|.*[=:])/.test(file))

@@ -1,7 +1,7 @@
 /** Tests DNS packets as resolvers expect them (sizes, truncation, response codes), and that malformed input does no harm. */
 
 import { decode, encode } from 'dns-packet'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Forwarder } from '../../../src/agents/dns/forward.ts'
 import { parseQuestion } from '../../../src/agents/dns/question.ts'
@@ -124,14 +124,14 @@ const damaged = fc
     return bytes.subarray(0, length === 0 ? undefined : length)
   })
 
-test('arbitrary packets never cause an error, and clients on public addresses get at most 512 bytes', () => {
+test('arbitrary packets never cause an error, and clients on public addresses get at most 512 bytes', async () => {
   const server = responder()
   const packets = fc.oneof(
     fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
     questions,
     damaged,
   )
-  fc.assert(
+  await fc.assert(
     fc.property(
       packets,
       fc.constantFrom('203.0.113.7', '10.0.0.7', '2001:db8::1', '::ffff:10.0.0.7'),
@@ -157,7 +157,7 @@ test('the server keeps working after receiving garbage over UDP and TCP', async 
   await announce('web', 'a')
   await settled()
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 600 }), async (bytes) => {
+    fc.property(fc.uint8Array({ minLength: 1, maxLength: 600 }), async (bytes) => {
       const reply = await overUdp(port, Buffer.from(bytes), true)
       expect((reply ?? '').length).toBeLessThanOrEqual(bytes.length)
     }),

@@ -1,6 +1,6 @@
 /** Tests invalid responses from a container engine or a proxy in front of it. They affect at most the container that they describe. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -154,7 +154,7 @@ test(
       { weight: 1, arbitrary: noJson },
     )
     await fc.assert(
-      fc.asyncProperty(texts, async (text) => {
+      fc.property(texts, async (text) => {
         await answer(oddPath, text, () => fake.tell('start', odd))
         await goesOn()
       }),
@@ -183,7 +183,7 @@ test(
       { weight: 1, arbitrary: noJson.filter((text) => text !== '[]') },
     )
     await fc.assert(
-      fc.asyncProperty(texts, async (text) => {
+      fc.property(texts, async (text) => {
         await answer('/containers/json', text, () => follower.relist())
         await goesOn()
       }),
@@ -206,7 +206,7 @@ test(
       { weight: 1, arbitrary: noJson },
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(lines, { minLength: 1, maxLength: 5 }), async (told) => {
+      fc.property(fc.array(lines, { minLength: 1, maxLength: 5 }), async (told) => {
         for (const line of told) fake.tellText(line)
         await goesOn()
       }),

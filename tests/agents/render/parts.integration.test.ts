@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { environmentOf, mergeEnvironments, variableName } from '../../../src/agents/env/environment.ts'
 import { Debounce } from '../../../src/agents/feeds/debounce.ts'
@@ -193,7 +193,7 @@ describe('template limits', () => {
       ],
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 30 }), async (pieces) => {
+      fc.property(fc.array(piece, { maxLength: 30 }), async (pieces) => {
         expect(await refused(pieces.join(''))).toMatch(/^(it was rendered$|template: t:\d+:)/)
       }),
       { numRuns: cases(2_000) },
@@ -218,7 +218,7 @@ describe('key glob patterns', () => {
     expect(compileGlob(`/${'*a'.repeat(20)}*b`)(`/${'a'.repeat(5_000)}b`)).toBe(true)
   })
 
-  test('agree with a brute-force matcher for any ASCII character', () => {
+  test('agree with a brute-force matcher for any ASCII character', async () => {
     type Unit = '*' | { readonly glob: string; readonly fits: (char: string) => boolean }
     const any: Unit = { glob: '?', fits: () => true }
     const literal = (char: string): Unit => ({
@@ -248,7 +248,7 @@ describe('key glob patterns', () => {
       )
       return fc.record({ units: fc.array(unit, { maxLength: 8 }), chars: fc.array(char, { maxLength: 8 }) })
     })
-    fc.assert(
+    await fc.assert(
       fc.property(world, ({ units, chars }) => {
         const pattern = units.map((unit) => (unit === '*' ? unit : unit.glob)).join('')
         expect(compileGlob(pattern)(chars.join(''))).toBe(slow(units, chars.join('')))

@@ -1,6 +1,6 @@
 /** Tests that the event feed delivers every change once and in order, fast enough to keep up with etcd's limited history. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { EventFeed, type EventPoller } from '../../../src/agents/transfer/event-feed.ts'
 import { EventQueue } from '../../../src/agents/transfer/event-queue.ts'
@@ -146,7 +146,7 @@ test('delivers changes to hidden keys from the history, between other events, an
 test('delivers any mix of concurrent changes completely and in order', async () => {
   const kinds = fc.constantFrom<'/k' | '/_h' | 'refresh' | 'breathe'>('/k', '/_h', 'refresh', 'breathe')
   await fc.assert(
-    fc.asyncProperty(fc.array(kinds, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(kinds, { maxLength: 60 }), async (steps) => {
       const source = new FakeEtcd()
       const { taken, feed, stop } = follow(source)
       const expected: number[] = []

@@ -1,6 +1,6 @@
 /** Tests that the fingerprint table behaves like a Map, at a fraction of the memory. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { hashNode, hashPath, isSameHash, NodeSetDigest } from '../../../src/agents/transfer/fingerprint.ts'
 import { NodeFlag, NodeTable } from '../../../src/agents/transfer/node-table.ts'
@@ -58,8 +58,8 @@ test("a node's fingerprint depends on its path, kind, value and having a TTL, bu
   expect(isSameHash(hashNode(file('/a/b', 'x', 5)), hashNode(file('/a/b', 'x', 400)))).toBe(true)
 })
 
-test('strings that differ in one character have fingerprints that differ in both halves', () => {
-  fc.assert(
+test('strings that differ in one character have fingerprints that differ in both halves', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1, maxLength: 40 }), fc.nat(), (text, n) => {
       const at = n % text.length
       const changed = `${text.slice(0, at)}${String.fromCharCode(text.charCodeAt(at) ^ 1)}${text.slice(at + 1)}`

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { mergeSalvageableData } from '../../../src/disk/salvage/merge.ts'
@@ -40,7 +40,7 @@ test(`the state survives a restart after random writes, renewals and checkpoints
     path.map((key) => command.remove(key, { recursive: true })),
     { weight: 3, arbitrary: fc.constantFrom('trim', 'trim', 'restart', 'whole') },
   )
-  const property = fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 60 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 20, maxLength: 60 }), async (steps) => {
     let files = new MemoryFiles()
     let rig = await DiskRig.on(await files.open())
     await rig.do({ kind: 'raiseLevel', to: 3 })

@@ -1,5 +1,5 @@
 /** Tests reading the RING file of format 2. Exactly the batches that were written are returned. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readSectors } from '../../../src/disk/formats/ring.ts'
 import type { Row } from '../../../src/store/saving/rows.ts'
@@ -19,9 +19,9 @@ const someRow: fc.Arbitrary<Row> = fc.oneof(
   someBytes.map((key): Row => ({ type: 'del', key })),
 )
 
-test('reads batches back as written, ordered by sequence number', () => {
+test('reads batches back as written, ordered by sequence number', async () => {
   const someRows = fc.array(someRow, { minLength: 1, maxLength: 8 })
-  fc.assert(
+  await fc.assert(
     fc.property(someRows, someRows, (later, earlier) => {
       const file = Buffer.alloc(FILE_BYTES)
       const bytes = write(file, later, 8, 0)

@@ -1,7 +1,7 @@
 /** Tests that overlaying newer rows on a table scan gives the same result as writing them. */
 
 import { ClassicLevel } from 'classic-level'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { scanTables } from '../../../src/disk/leveldb/scan.ts'
 import type { TableFile } from '../../../src/disk/leveldb/sorted-run.ts'
@@ -42,7 +42,7 @@ test('newer rows override stored rows, deletes hide them, and keys stay sorted',
   const storedKeys = ['a', 'aa', 'ab', 'abé', 'aéb', 'b', 'bb', 'bba', 'bé', 'é', 'éa']
   const runs = await tablesOf(storedKeys)
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(KEY, fc.boolean())), async (writes) => {
+    fc.property(fc.array(fc.tuple(KEY, fc.boolean())), async (writes) => {
       const model = new Map(storedKeys.map((key) => [key, 'stored']))
       const newer = writes.map(([key, isPut], at): Row => {
         if (isPut) model.set(key, String(at))

@@ -5,7 +5,7 @@
 
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readLevelDb } from '../../../src/disk/leveldb/read.ts'
 import { checkFiles, namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
@@ -49,7 +49,7 @@ test('reading the table files directly matches LevelDB after the writing process
   let mostRuns = 0
   let mostTables = 0
   await fc.assert(
-    fc.asyncProperty(fc.tuple(fc.nat(), fc.nat()), async (seeds) => {
+    fc.property(fc.tuple(fc.nat(), fc.nat()), async (seeds) => {
       const directory = await scratchDir()
       await mkdir(join(directory, 'db'))
       for (const seed of seeds) {

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import Consul from 'consul'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { startServer } from '../../../src/entry/server.ts'
 import { askConsul } from '../../support/consul-rig.ts'
@@ -69,7 +69,7 @@ test.skipIf(!isInstalled('consul'))(
     const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => names.join('/'))
     const entries = fc.array(fc.tuple(key, fc.constantFrom('', 'v', '<ü>\n😀'), fc.nat(8)), { minLength: 12 })
     await fc.assert(
-      fc.asyncProperty(entries, async (all) => {
+      fc.property(entries, async (all) => {
         await askConsul(theirs, 'kv/?recurse', { method: 'DELETE' })
         for (const top of (await client.get('/')).node.nodes ?? []) await client.delete(top.key, { recursive: true })
         // A tree has no key that is a directory too.

@@ -1,7 +1,7 @@
 /** Injects the game-day faults in random order and in pairs. `GAME_DAY_PAIRS` sets the number of pairs. */
 
 import process from 'node:process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { test } from 'vitest'
 import { SEED } from '../../support/search.ts'
 import { BY_HAND, BY_INIT, CONDITIONS, EVENTS, play } from './faults.ts'
@@ -19,8 +19,8 @@ const NOT_BESIDE_A_HUNG_DISK = [
   ...Object.keys(EVENTS),
 ]
 
-const shuffled = (items) =>
-  fc.sample(fc.shuffledSubarray(items, { minLength: items.length }), { seed: SEED, numRuns: 1 })[0]
+const shuffled = async (items) =>
+  (await fc.sample(fc.shuffledSubarray(items, { minLength: items.length }), { seed: SEED, numRuns: 1 }))[0]
 
 test.for([
   ['from muster init', InitSite, BY_INIT],
@@ -28,13 +28,14 @@ test.for([
 ])(
   `a cluster %s keeps serving through faults in random order and in pairs (TEST_SEED=${SEED})`,
   { timeout: 7_200_000 },
-  ([, Kind, own]) => {
+  async ([, Kind, own]) => {
     const lasting = Object.keys({ ...own, ...CONDITIONS })
     const names = [...lasting, ...Object.keys(EVENTS)]
     const pairs = lasting
       .flatMap((first) => names.filter((second) => second !== first).map((second) => [first, second]))
       .filter(([first, second]) => first !== DISK_FAULTS[0] || !NOT_BESIDE_A_HUNG_DISK.includes(second))
-    return play(new Kind(), shuffled([...names.map((name) => [name]), ...shuffled(pairs).slice(0, PAIRS)]))
+    const somePairs = (await shuffled(pairs)).slice(0, PAIRS)
+    return play(new Kind(), await shuffled([...names.map((name) => [name]), ...somePairs]))
   },
 )
 

@@ -23,7 +23,7 @@ test.runIf(['traefik', 'prometheus'].every(isInstalled))(
     await once(backend, 'listening')
     const { port } = backend.address()
     const admin = cluster.connect()
-    for (const [path, value] of oddKeys(port, cases(200))) await admin.set(path, value)
+    for (const [path, value] of await oddKeys(port, cases(200))) await admin.set(path, value)
 
     const start = (line) => {
       const child = cluster.start(`exec ${line}`)

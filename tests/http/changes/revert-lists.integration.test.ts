@@ -1,5 +1,5 @@
 /** Tests that a list is reverted as a whole or not at all. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { put } from '../../support/documents.ts'
@@ -34,18 +34,15 @@ test('a change to a random list can be reverted only while the list has not chan
   const few = (item) => fc.array(item, { maxLength: 2 })
   const list = few(fc.oneof(text, few(text), fc.record({ n: text, r: few(text) })))
   const file = list.map((l) => JSON.stringify({ l }))
-  const property = fc.asyncProperty(
-    fc.uniqueArray(file, { minLength: 3, maxLength: 3 }),
-    async ([first, second, third]) => {
-      await client.delete('/app', { recursive: true }).catch(() => {})
-      await put(client, first)
-      const [index, later] = [await put(client, second), await put(client, third)]
-      await expect(client.revert(index)).rejects.toMatchObject({ code: 101 })
-      await client.revert(later)
-      await client.revert(index)
-      expect((await client.document('/app')).json).toBe(first)
-    },
-  )
+  const property = fc.property(fc.uniqueArray(file, { minLength: 3, maxLength: 3 }), async ([first, second, third]) => {
+    await client.delete('/app', { recursive: true }).catch(() => {})
+    await put(client, first)
+    const [index, later] = [await put(client, second), await put(client, third)]
+    await expect(client.revert(index)).rejects.toMatchObject({ code: 101 })
+    await client.revert(later)
+    await client.revert(index)
+    expect((await client.document('/app')).json).toBe(first)
+  })
   await fc.assert(property, { numRuns: cases(200) })
 })
 

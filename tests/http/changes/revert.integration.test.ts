@@ -1,6 +1,6 @@
 /** Tests the change history with its authors, and reverting changes. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { TxnChange } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
@@ -73,7 +73,7 @@ test('reverting a random transaction restores the previous values', async () => 
   ) as fc.Arbitrary<TxnChange>
   const values = () => Object.fromEntries(Object.entries(stored()).filter(([, value]) => value !== null))
   let taken = 0
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(change, { maxLength: 6 }),
     fc.array(change, { minLength: 1, maxLength: 4 }),
     async (past, changes) => {

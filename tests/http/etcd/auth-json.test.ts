@@ -1,6 +1,6 @@
 /** Tests that user and role JSON is decoded and encoded as Go does it. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   decodeRole,
@@ -87,7 +87,7 @@ describe('decoding request bodies', () => {
     },
   )
 
-  test('never throws on random text', () => {
+  test('never throws on random text', async () => {
     const piece = fc.constantFrom(
       '{',
       '}',
@@ -105,7 +105,7 @@ describe('decoding request bodies', () => {
       '1',
       'kv',
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 20 }), (pieces) => {
         const text = pieces.join('')
         expect([typeof decodeUser(text), typeof decodeRole(text)].every((type) => /object|undefined/.test(type))).toBe(
@@ -143,9 +143,9 @@ describe('encoding responses', () => {
     expect(texts[1]).toBe('{"user":"a"}')
   })
 
-  test('an encoded role decodes to the same role', () => {
+  test('an encoded role decodes to the same role', async () => {
     const list = fc.option(fc.array(fc.string({ unit: 'grapheme', maxLength: 5 }), { maxLength: 3 }), { nil: null })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), list, list, (role, read, write) => {
         const permissions = rights(read, write)
         expect(decodeRole(renderRole({ role, permissions, grant: permissions }))).toEqual(

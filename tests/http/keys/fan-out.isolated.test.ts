@@ -1,7 +1,7 @@
 /** Tests when events are written to the sockets of watch streams. The clock is fake, and writes advance it. */
 
 import type { ServerResponse } from 'node:http'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FanOut, StreamSink } from '../../../src/http/keys/fan-out.ts'
 import { type Event, makeEvent } from '../../../src/store/events/event.ts'
@@ -136,7 +136,7 @@ test('flushes all streams in one event loop iteration when the backlog of events
   expect(written.flat()).toHaveLength(5)
 })
 
-test('each stream gets its events once and in order under any interleaving of slices, delays and catch-up', () => {
+test('each stream gets its events once and in order under any interleaving of slices, delays and catch-up', async () => {
   const STREAMS = 7
   const someStream = fc.nat(STREAMS - 1)
   const someStep = fc.oneof(
@@ -144,7 +144,7 @@ test('each stream gets its events once and in order under any interleaving of sl
     fc.record({ asks: someStream }),
     fc.constantFrom('pass' as const, 'time' as const),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(someStep, { size: 'medium' }), (steps) => {
       const { written, sinks, fanOut, pass, isIdle } = crowd(STREAMS)
       const wanted = sinks.map(() => '')

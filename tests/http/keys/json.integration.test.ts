@@ -1,5 +1,5 @@
 /** Tests the exact bytes of the JSON in keys API responses. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Chunks } from '../../../src/http/keys/chunks.ts'
 import {
@@ -28,8 +28,8 @@ describe('jsonString', () => {
     expect(jsonString("/a b'\u007fé😀")).toBe('"/a b\'\u007fé😀"')
   })
 
-  test('round-trips any text through JSON.parse', () => {
-    fc.assert(
+  test('round-trips any text through JSON.parse', async () => {
+    await fc.assert(
       fc.property(anyText(), (text) => {
         expect(JSON.parse(jsonString(text))).toBe(text)
       }),

@@ -1,5 +1,5 @@
 /** Tests that a cached listing never differs from a freshly rendered one. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { jsonTime } from '../../../src/http/keys/json.ts'
 import { listingText } from '../../../src/http/keys/listing.ts'
@@ -40,8 +40,8 @@ test(`a cached listing equals a fresh one after random writes, renewals and cloc
   }
 })
 
-test('jsonTime formats timestamps like Date.toISOString, without trailing zeros', () => {
+test('jsonTime formats timestamps like Date.toISOString, without trailing zeros', async () => {
   const check = (ms) => void expect(jsonTime(ms)).toBe(new Date(ms).toISOString().replace(/\.?0+Z$/, 'Z'))
   for (let ms = -1001; ms <= 1001; ms++) check(ms)
-  fc.assert(fc.property(fc.integer({ min: -8e15, max: 8e15 }), check))
+  await fc.assert(fc.property(fc.integer({ min: -8e15, max: 8e15 }), check))
 })

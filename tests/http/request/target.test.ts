@@ -1,5 +1,5 @@
 /** Tests that slashes, dots and escapes in a request path are handled as in etcd. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseTarget } from '../../../src/http/request/target.ts'
 
@@ -73,9 +73,9 @@ describe('invalid request targets', () => {
   )
 })
 
-test('a redirect always leads to a canonical path in one step', () => {
+test('a redirect always leads to a canonical path in one step', async () => {
   const piece = fc.constantFrom('/', '.', '..', 'a', '%2e', '%2F', '%41', '%20', '?', 'é', '+', '%ff')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
       const target = parseTarget(`/${Buffer.from(pieces.join('')).toString('latin1')}`)
       if (target.kind === 'moved') expect(parseTarget(target.location).kind).toBe('path')

@@ -1,6 +1,6 @@
 /** Tests that form decoding matches byte-by-byte decoding, wherever an escape falls within a four-byte word. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeFormText, decodeUtf8, unescapeBytes } from '../../../src/http/request/text.ts'
 import { cases } from '../../support/search.ts'
@@ -24,7 +24,7 @@ const PIECES = [
   '\0',
 ]
 
-test('decodeFormText matches byte-by-byte decoding for random form text', () => {
+test('decodeFormText matches byte-by-byte decoding for random form text', async () => {
   const texts = fc.tuple(
     fc.array(fc.constantFrom(...PIECES), { maxLength: 30 }),
     fc.constantFrom('', '', '%', '%2', '%+1abc', '%g0'),
@@ -34,5 +34,5 @@ test('decodeFormText matches byte-by-byte decoding for random form text', () => 
     const bytes = unescapeBytes(text.replaceAll('+', ' '))
     expect(decodeFormText(text)).toEqual(typeof bytes === 'string' ? decodeUtf8(bytes) : unescapeBytes(text))
   })
-  fc.assert(property, { numRuns: cases(2000) })
+  await fc.assert(property, { numRuns: cases(2000) })
 })

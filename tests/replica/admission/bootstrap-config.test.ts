@@ -3,7 +3,7 @@
  * can reach each other, they choose one.
  */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { type BootstrapStatus, paxosStep } from '../../../src/replica/admission/bootstrap-config.ts'
@@ -15,7 +15,7 @@ const step = fc.tuple(
   fc.array(fc.option(fc.constantFrom(0, 0, 0, 1, 2), { freq: 3 }), { minLength: 5, maxLength: 5 }),
 )
 
-test('initial members agree on exactly one bootstrap config, despite stale or missing replies', () => {
+test('initial members agree on exactly one bootstrap config, despite stale or missing replies', async () => {
   const property = fc.property(
     fc.integer({ min: 2, max: 5 }),
     fc.array(step, { maxLength: 80, size: 'max' }),
@@ -46,5 +46,5 @@ test('initial members agree on exactly one bootstrap config, despite stale or mi
       expect([chosen.size, knowing.size]).toEqual([1, size])
     },
   )
-  fc.assert(property, { numRuns: cases(1000) })
+  await fc.assert(property, { numRuns: cases(1000) })
 })

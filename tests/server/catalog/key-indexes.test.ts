@@ -2,7 +2,7 @@
  * Tests the change index of a key or prefix. It must advance on every change, so that no blocked client keeps stale values, and it should
  * not advance otherwise.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { covers } from '../../../src/http/consul/key-range.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
@@ -31,9 +31,9 @@ const writes = fc
     ),
   )
 
-test('the index of a range is never older than its last change, whether the range is tracked or not', () => {
+test('the index of a range is never older than its last change, whether the range is tracked or not', async () => {
   const steps = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 10, maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const member = new FakeMember()
       const { store } = member

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { putRole } from '../../../src/auth/records.ts'
 import { readInstance } from '../../../src/catalog/layouts/services.ts'
@@ -64,7 +64,7 @@ test('after any sequence of writes, the catalog matches the keys and its indexes
     maxLength: 60,
   })
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const member = new FakeMember()
       const catalog = catalogOf(member)
       const changedAt = new Map<string, number>()

@@ -3,7 +3,7 @@
  * it reads for one query.
  */
 import { setImmediate as nextPass } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createFollowedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
@@ -53,7 +53,7 @@ test('a member and `muster dns` give the same answers for arbitrary SkyDNS recor
   const path = (...parts) => fc.array(fc.constantFrom(...parts), { minLength: 1, maxLength: 3 })
   const keys = fc.array(path('a', 'b', '_t'), { maxLength: 8 })
   const names = fc.array(path('a', 'b', '_t', '*'), { minLength: 15, maxLength: 15 })
-  const property = fc.asyncProperty(keys, names, async (paths, asked) => {
+  const property = fc.property(keys, names, async (paths, asked) => {
     const member = new FakeMember()
     for (const [n, parts] of paths.entries()) member.apply(command.set(`/skydns/sky/${parts.join('/')}`, host(n)))
     const http = await startHttp({}, member)

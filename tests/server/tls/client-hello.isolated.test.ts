@@ -1,7 +1,7 @@
 /** Tests detecting the end of a TLS ClientHello. */
 
 import { PassThrough } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isClientHelloComplete, waitForClientHello } from '../../../src/server/tls/client-hello.ts'
 import { cpuMs } from '../../support/cpu-time.ts'
@@ -19,8 +19,8 @@ function records(bytes: number, piece: number): Buffer {
   return Buffer.concat(parts)
 }
 
-test('a ClientHello is complete exactly at its last byte, however many records it spans', () => {
-  fc.assert(
+test('a ClientHello is complete exactly at its last byte, however many records it spans', async () => {
+  await fc.assert(
     fc.property(fc.nat(300), fc.integer({ min: 1, max: 400 }), (bytes, piece) => {
       const all = records(bytes, piece)
       expect(isClientHelloComplete(all)).toBe(true)

@@ -1,5 +1,5 @@
 /** Tests digests taken at a given applied index, and locating the first difference between two trees. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ChecksumSamples } from '../../../src/store/checksums/checksum-samples.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
@@ -103,9 +103,9 @@ describe('the divergent key range of two trees', () => {
     expect(parting).toEqual({ after: keys[3999], upTo: keys[4007] })
   })
 
-  test('contains the first difference for trees of any two sizes', () => {
+  test('contains the first difference for trees of any two sizes', async () => {
     const keys = keysOf(2100)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), (one, other, odd) => {
         const sumsOf = (count: number, oddAt: number): ChecksumSamples => {
           const made = new ChecksumSamples()

@@ -1,5 +1,5 @@
 /** Tests the tree checksum (a node count and a sum): which differences it detects, and that a state with a mismatch is rejected. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { writeSnapshot } from '../../../src/disk/backup/format.ts'
 import { ByteWriter } from '../../../src/store/bytes.ts'
@@ -47,8 +47,8 @@ test('the checksum of known nodes is stable, because checkpoints store it', () =
   expect(proofOf([A, B, C, file(2 ** 40, 2 ** 41, 2 ** 42)]).data).toEqual({ count: 4, sum: 1024303451 })
 })
 
-test('the incrementally maintained checksum matches one recomputed from the nodes or their encoded rows', () => {
-  fc.assert(
+test('the incrementally maintained checksum matches one recomputed from the nodes or their encoded rows', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 60, size: 'max' }), (steps) => {
       const rig = new StoreRig()
       for (const step of steps) {

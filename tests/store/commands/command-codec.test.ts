@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../../src/api.ts'
 import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
@@ -63,10 +63,10 @@ const FIELDS = {
 }
 const anyCommand = anyOf(FIELDS)
 
-test.for(Object.keys(COMMANDS))('the %s command survives encoding and decoding', (kind) => {
+test.for(Object.keys(COMMANDS))('the %s command survives encoding and decoding', async (kind) => {
   expect(FIELDS, 'say here what its fields can hold').toHaveProperty(kind)
   const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
-  fc.assert(
+  await fc.assert(
     fc.property(anyOf({ [kind]: { ...FIELDS[kind], by } }), (command) => {
       expect(decodeCommand(encodeCommand(command))).toEqual(command)
     }),
@@ -74,10 +74,10 @@ test.for(Object.keys(COMMANDS))('the %s command survives encoding and decoding',
   )
 })
 
-test('an auth fence survives encoding, with or without authorship', () => {
+test('an auth fence survives encoding, with or without authorship', async () => {
   const fence = fc.record({ authIndex: fc.maxSafeNat(), keysJson: value })
   const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
-  fc.assert(
+  await fc.assert(
     fc.property(anyCommand.filter(usesFence), fence, by, (plain, fence, by) => {
       const fenced =
         plain.kind === 'renew' ? { renewals: plain.renewals.map((each) => ({ ...each, fence })) } : { fence }
@@ -87,8 +87,8 @@ test('an auth fence survives encoding, with or without authorship', () => {
   )
 })
 
-test('the generic encoding for new command kinds round-trips every field type', () => {
-  fc.assert(
+test('the generic encoding for new command kinds round-trips every field type', async () => {
+  await fc.assert(
     fc.property(anyCommand, (command) => {
       const writer = new ByteWriter()
       msgpackEncoding(command.kind).write(writer, command)
@@ -110,8 +110,8 @@ test('only released command kinds are available at released feature levels', () 
   expect(known).toEqual(RELEASED.map(({ command }) => command.kind))
 })
 
-test('an encoded command is not overwritten when later commands are encoded', () => {
-  fc.assert(
+test('an encoded command is not overwritten when later commands are encoded', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 20 }), (commands) => {
       expect(commands.map((each) => encodeCommand(each)).map(decodeCommand)).toEqual(commands)
     }),

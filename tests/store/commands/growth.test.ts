@@ -2,7 +2,7 @@
  * Tests which commands grow the store and so are rejected when it is full. Other commands must keep working, above all those that keep a
  * service registered.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseKeysRequest } from '../../../src/http/keys/parse.ts'
 import { addedBytes, growsStore } from '../../../src/store/commands/command-table.ts'
@@ -68,7 +68,7 @@ test('auth and membership commands never count as growing the store', () => {
   expect(growsStore({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'users/a', value: '{}' }] }, tree)).toBe(false)
 })
 
-test(`a transaction never adds more bytes than estimated, however its changes interact (TEST_SEED=${SEED})`, () => {
+test(`a transaction never adds more bytes than estimated, however its changes interact (TEST_SEED=${SEED})`, async () => {
   const path = fc.array(fc.constantFrom('/a', '/b'), { minLength: 1, maxLength: 3 }).map((names) => names.join(''))
   const change = fc
     .tuple(path, fc.constantFrom('', 'x'.repeat(5000)), fc.boolean())
@@ -92,5 +92,5 @@ test(`a transaction never adds more bytes than estimated, however its changes in
     apply(transaction)
     return store.tree.bytes <= bytesMax
   })
-  fc.assert(property, { seed: SEED, numRuns: cases(20_000) })
+  await fc.assert(property, { seed: SEED, numRuns: cases(20_000) })
 })

@@ -1,11 +1,11 @@
 /** Tests that `IndexRuns` behaves like a plain list of its indexes. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { IndexRuns } from '../../../src/store/events/index-runs.ts'
 
-test('add, dropTo and keepNewest behave like the same operations on a plain list', () => {
+test('add, dropTo and keepNewest behave like the same operations on a plain list', async () => {
   const small = fc.nat({ max: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.constantFrom('add', 'add', 'drop', 'keep'), small, small), { size: 'large' }),
       (steps) => {

@@ -1,6 +1,6 @@
 /** Tests files that stay packed (not yet decoded) after startup. They behave exactly like ordinary nodes, and their number is bounded. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
@@ -63,12 +63,12 @@ function packedIn(store: StateMachine, path: string): number {
 const ROOMY: PackingBounds = { filesMax: 1000, bytesMax: 10_000 }
 const NUMBERS = Array.from({ length: 50 }, (_, at) => `${at}`)
 
-test('a store with packed files behaves like an unpacked one under random commands and unpacking', () => {
+test('a store with packed files behaves like an unpacked one under random commands and unpacking', async () => {
   const files = fc
     .array(anyPath, { minLength: 10, maxLength: 40 })
     .map((paths) => paths.map((path) => command.set(path, path)))
   let packed = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.tuple(files, fc.array(anyCommand)),
       fc.array(fc.tuple(anyStep, anyPath, fc.nat({ max: 9 })), { maxLength: 20 }),

@@ -1,5 +1,5 @@
 /** Tests the row encoding: key order, round trips of values, and detection of corruption. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
 import { makeEvent } from '../../../src/store/events/event.ts'
@@ -30,9 +30,9 @@ const index = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER })
 const stamp = fc.integer({ min: -(2 ** 50), max: 2 ** 50 })
 
 describe('node rows', () => {
-  test('a file survives encoding and decoding', () => {
+  test('a file survives encoding and decoding', async () => {
     const file = fc.tuple(text, text, index, index, fc.integer({ min: 0, max: 3 }), stamp)
-    fc.assert(
+    await fc.assert(
       fc.property(file, ([name, value, created, modified, deadline, expiration]) => {
         const node = makeFile(`/${name}`, value, created, modified, deadline, deadline === 0 ? 0 : expiration)
         expect(decodeNode(node.key, encodeNode(new ByteWriter(), node))).toEqual(node)
@@ -45,9 +45,9 @@ describe('node rows', () => {
     expect(decodeNode('/d', encodeNode(new ByteWriter(), node))).toEqual(node)
   })
 
-  test('the row key contains the path, and a parent sorts before its children', () => {
+  test('the row key contains the path, and a parent sorts before its children', async () => {
     const writer = new ByteWriter()
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (parent, child) => {
         const above = nodeKey(writer, `/${parent}`)
         const below = nodeKey(writer, `/${parent}/${child}`)
@@ -115,8 +115,8 @@ describe('event rows', () => {
       makeEvent(fields.node.modifiedIndex, fields.action, fields.node, fields.prevNode, fields.created, false),
     )
 
-  test('events survive encoding and decoding, and their indexes can be read from the header alone', () => {
-    fc.assert(
+  test('events survive encoding and decoding, and their indexes can be read from the header alone', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(event, fc.constantFrom(1, 1, 2, 2 ** 40)), { maxLength: 8 }), (steps) => {
         let index = 0
         const events = steps.map(([one, step]) => {
@@ -132,8 +132,8 @@ describe('event rows', () => {
     )
   })
 
-  test('row keys sort in index order', () => {
-    fc.assert(
+  test('row keys sort in index order', async () => {
+    await fc.assert(
       fc.property(index, index, (a, b) => {
         expect(Buffer.compare(eventKey(a), eventKey(b))).toBe(Math.sign(a - b))
         expect(indexOfEventKey(eventKey(a))).toBe(a)
@@ -141,8 +141,8 @@ describe('event rows', () => {
     )
   })
 
-  test('a truncated row fails with MUSTER_DATA_DAMAGED', () => {
-    const value = encodeEvents(new ByteWriter(), fc.sample(event, 3))
+  test('a truncated row fails with MUSTER_DATA_DAMAGED', async () => {
+    const value = encodeEvents(new ByteWriter(), await fc.sample(event, 3))
     for (let length = 1; length < value.length; length += 1) {
       expect(() => decodeEvents(value.subarray(0, length))).toThrow(
         expect.objectContaining({ code: 'MUSTER_DATA_DAMAGED' }),
@@ -151,8 +151,8 @@ describe('event rows', () => {
   })
 })
 
-test('buffers returned by ByteWriter are not overwritten by later writes', () => {
-  fc.assert(
+test('buffers returned by ByteWriter are not overwritten by later writes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme', maxLength: 2000 }), { maxLength: 100 }), (texts) => {
       const writer = new ByteWriter()
       const pieces = texts.map((one) => {
@@ -172,8 +172,8 @@ test('buffers returned by ByteWriter are not overwritten by later writes', () =>
   )
 })
 
-test('NumberQueue returns numbers in insertion order', () => {
-  fc.assert(
+test('NumberQueue returns numbers in insertion order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.integer()), { maxLength: 400, size: 'max' }), (steps) => {
       const queue = new NumberQueue()
       const wanted: number[] = []

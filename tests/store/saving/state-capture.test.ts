@@ -1,6 +1,6 @@
 /** Tests checkpoint data and state images. Each reflects a single point in time, and checkpoint data has one change per path. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { NodeChange } from '../../../src/store/tree/changed-nodes.ts'
 import { type Node, viewNode } from '../../../src/store/tree/node.ts'
@@ -90,9 +90,9 @@ test('a state image lists each directory before its contents', () => {
 
 test.each(['cut', 'whole cut', 'image'])(
   'a state capture (%s) that is read incrementally is not affected by concurrent writes',
-  (kind) => {
+  async (kind) => {
     const commands = fc.array(anyCommand, { maxLength: 40, size: 'max' })
-    fc.assert(
+    await fc.assert(
       fc.property(commands, commands, commands, (first, second, later) => {
         const rig = new StoreRig()
         for (const each of first) rig.apply(each)

@@ -1,5 +1,5 @@
 /** Tests that a directory's children behave like a Map keyed by name, even when name hashes collide. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ChangedNodes } from '../../../src/store/tree/changed-nodes.ts'
 import { Children, hashName, seedNameHashes } from '../../../src/store/tree/children.ts'
@@ -17,13 +17,13 @@ function collidingNames(): readonly string[] {
   throw new Error('a million names have a million hashes')
 }
 
-test('any sequence of inserts and removals gives the same contents and order as a Map', () => {
+test('any sequence of inserts and removals gives the same contents and order as a Map', async () => {
   // With this seed, zeros in front do not change a hash: three names share one, and each is the end of the next.
   const alike = ['a', '\0a', '\0\0a']
   expect(new Set(alike.map((name) => hashName(name, 0))).size).toBe(1)
   const names = [...collidingNames(), ...alike, 'é😀', String(hashName('a', 0))]
   const steps = fc.array(fc.tuple(fc.constantFrom(...names), fc.boolean()), { minLength: 30, maxLength: 60 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       seedNameHashes(0)
       const children = new Children()

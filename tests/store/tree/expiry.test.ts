@@ -1,5 +1,5 @@
 /** Compares the expiry heap with a sorted list. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ExpiryHeap } from '../../../src/store/tree/expiry.ts'
 import { makeFile, type Node } from '../../../src/store/tree/node.ts'
@@ -8,10 +8,10 @@ function node(key: number, deadlineMs: number): Node {
   return makeFile(`/${key}`, 'v', 1, 1, deadlineMs, 0)
 }
 
-test('the next node to expire matches a sorted list under random adds, replacements, renewals and removals', () => {
+test('the next node to expire matches a sorted list under random adds, replacements, renewals and removals', async () => {
   const time = fc.nat({ max: 24 }).map((quarters) => 250 * quarters)
   const step = fc.record({ key: fc.nat({ max: 40 }), deadlineMs: time, untilMs: time, pop: fc.nat({ max: 3 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
       const heap = new ExpiryHeap()
       const live = new Map<number, Node>()

@@ -1,7 +1,7 @@
 /** Tests that a tree's memory estimate is close to the real heap usage and does not depend on how the tree was built. */
 
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { addedBytes } from '../../../src/store/commands/command-table.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
@@ -35,8 +35,8 @@ test('the memory estimate is close to the real heap usage for keys of every shap
   expect(ratios.filter(([, ratio]) => ratio < 0.5 || ratio > 1.2)).toEqual([])
 })
 
-test('the running byte count matches a recount after every command, and no write exceeds its estimate', () => {
-  fc.assert(
+test('the running byte count matches a recount after every command, and no write exceeds its estimate', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
       const rig = new StoreRig()
       for (const each of commands) {

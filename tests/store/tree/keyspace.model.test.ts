@@ -1,6 +1,6 @@
 /** Runs random commands against the store and a naive model, and checks that their results and final states match. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Event } from '../../../src/store/events/event.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
@@ -69,8 +69,8 @@ function expectSame(rig: StoreRig, naive: NaiveStore): void {
   }
 }
 
-test('every outcome, event, listing, index and deadline matches a naive model', () => {
-  fc.assert(
+test('every outcome, event, listing, index and deadline matches a naive model', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 60, size: 'max' }), (steps) => {
       const rig = new StoreRig()
       const naive = new NaiveStore()

@@ -1,6 +1,6 @@
 /** Tests the listing that a GET of a directory returns. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { captureListing, compareUtf8, type DirectoryListing, sortListing } from '../../../src/store/tree/listing.ts'
 import type { Node } from '../../../src/store/tree/node.ts'
@@ -96,13 +96,13 @@ describe('listing order', () => {
     ])
   })
 
-  test('matches Buffer.compare for random strings', () => {
+  test('matches Buffer.compare for random strings', async () => {
     const text = fc
       .array(fc.constantFrom('a', 'z', '\u00e4', '\ud7ff', '\ue000', '\uffee', '\u{10000}', '\u{1f600}'), {
         maxLength: 4,
       })
       .map((characters) => characters.join(''))
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         expect(Math.sign(compareUtf8(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)))
       }),

@@ -1,5 +1,5 @@
 /** Tests key paths: normalization for HTTP, prefix matching by whole segments, and the rule for hidden keys. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   childPath,
@@ -34,8 +34,8 @@ describe('cleanPath', () => {
     expect(cleanPath(given)).toBe(wanted)
   })
 
-  test('is idempotent, and its result passes isClean', () => {
-    fc.assert(
+  test('is idempotent, and its result passes isClean', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom('a', 'bc', '.', '..', '', '...', '_h')), (segments) => {
         const clean = cleanPath(`/${segments.join('/')}`)
         expect(cleanPath(clean)).toBe(clean)
@@ -84,8 +84,8 @@ test.each([
   expect(isHiddenBelow(watchPath, key)).toBe(hidden)
 })
 
-test('copyString returns a string equal to its input', () => {
-  fc.assert(
+test('copyString returns a string equal to its input', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       expect(copyString(text)).toBe(text)
     }),

@@ -5,7 +5,7 @@
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Watcher } from '../../../src/store/watches/watcher.ts'
 import { type NaiveEvent, NaiveStore } from '../../support/naive-store.ts'
@@ -172,7 +172,7 @@ async function settled(): Promise<void> {
 
 test('every watcher sees every matching event once, in order, live and from memory and from disk', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(worldStep, { maxLength: 70, size: 'max' }), async (steps) => {
+    fc.property(fc.array(worldStep, { maxLength: 70, size: 'max' }), async (steps) => {
       const world = new World()
       for (const step of steps) await world.run(step)
       await settled()

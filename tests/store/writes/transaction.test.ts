@@ -1,6 +1,6 @@
 /** Tests that a transaction has the same effect as its changes applied in sequence, or no effect at all. */
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command, KeyCondition, TransactionChange } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
@@ -35,7 +35,7 @@ const holds = (rig: StoreRig, condition: Partial<KeyCondition> & { path: string 
 
 const anyChange = anyCommand.filter((one) => 'path' in one && !('inOrder' in one && one.inOrder))
 
-test('a transaction equals its changes applied in sequence, or changes nothing and reports the first failure', () => {
+test('a transaction equals its changes applied in sequence, or changes nothing and reports the first failure', async () => {
   const fates = new Set<boolean>()
   const property = fc.property(
     fc.array(anyCommand, { maxLength: 12 }),
@@ -61,7 +61,7 @@ test('a transaction equals its changes applied in sequence, or changes nothing a
       }
     },
   )
-  fc.assert(property, { numRuns: cases(3000) })
+  await fc.assert(property, { numRuns: cases(3000) })
   expect(fates.size).toBe(2)
 })
 
@@ -142,7 +142,7 @@ describe('unchangedSince', () => {
 
   test('gives the same result as scanning every key, before and after a restart', async () => {
     const past = fc.array(anyCommand, { maxLength: 15 })
-    const property = fc.asyncProperty(past, past, async (early, late) => {
+    const property = fc.property(past, past, async (early, late) => {
       const rig = new StoreRig()
       for (const one of early) rig.apply(one)
       const knownFrom = rig.store.storeIndex
@@ -190,7 +190,7 @@ describe('unchangedSince', () => {
   })
 })
 
-test('clients see the same tree and indexes before and after the feature level for transactions', () => {
+test('clients see the same tree and indexes before and after the feature level for transactions', async () => {
   const seen = ({ store }: StoreRig) => ({
     index: store.storeIndex,
     nodes: Object.fromEntries(
@@ -204,5 +204,5 @@ test('clients see the same tree and indexes before and after the feature level f
     for (const one of commands) old.apply(one)
     expect(seen(upgraded(...commands))).toEqual(seen(old))
   })
-  fc.assert(property, { numRuns: cases(300) })
+  await fc.assert(property, { numRuns: cases(300) })
 })

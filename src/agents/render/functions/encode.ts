@@ -16,14 +16,7 @@ const RFC_3339 = '2006-01-02T15:04:05Z07:00'
 const NEEDS_LONG_ESCAPE = /[^\t\n\r -~\xa0-\u2027\u202a-\ufefe\uff00-\ufffd\u{10000}-\u{10ffff}]|\p{Cs}/u
 
 type PlainValue =
-  | null
-  | boolean
-  | bigint
-  | number
-  | string
-  | Verbatim
-  | readonly PlainValue[]
-  | ReadonlyMap<string, PlainValue>
+  null | boolean | bigint | number | string | Verbatim | readonly PlainValue[] | ReadonlyMap<string, PlainValue>
 
 interface Encoder {
   readonly encodeDocument: (node: DocumentNode) => string

@@ -1,5 +1,5 @@
 /** Tests the step and byte budget of a render. Ordinary templates take linear time, and all others fail with a regular template error. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { RenderBudget } from '../../../../src/agents/render/template/budget.ts'
 import { collection, scalar } from '../../../../src/document/node.ts'
@@ -72,7 +72,7 @@ describe('ordinary templates', () => {
       .map((all) => all.join(''))
     const source =
       '{{$t := getv "/t"}}{{$p := getv "/p"}}{{toJSON (split $t $p)}} {{replace $t $p "-" -1}} {{contains $t $p}}'
-    const property = fc.asyncProperty(text, text, async (whole, part) => {
+    const property = fc.property(text, text, async (whole, part) => {
       const parts = part === '' ? [...whole] : whole.split(part)
       const replaced = (part === '' ? ['', ...parts, ''] : parts).join('-')
       expect(await render(source, { '/t': whole, '/p': part })).toBe(
@@ -154,7 +154,7 @@ test.for([
 })
 
 test('a random template either renders and releases its memory budget, or fails with a short error', async () => {
-  const property = fc.asyncProperty(fc.oneof(wellFormed, damaged), async (source) => {
+  const property = fc.property(fc.oneof(wellFormed, damaged), async (source) => {
     const budget = new RenderBudget(SMALL)
     const outcome = await outcomeOf(source, KEYS, budget)
     expect(outcome.length).toBeLessThan(6000)

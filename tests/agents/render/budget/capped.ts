@@ -4,7 +4,7 @@
  * `capped.ts worst [PART OF A NAME]` runs the worst cases, and `capped.ts random SECONDS` runs random templates from `TEST_SEED`.
  */
 import assert from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RENDER_LIMITS, RenderBudget } from '../../../../src/agents/render/template/budget.ts'
 import { SEED } from '../../../support/search.ts'
 import { damaged, KEYS, wellFormed } from './random-templates.ts'
@@ -46,13 +46,17 @@ async function runWorstCases(part = ''): Promise<void> {
 async function runRandom(seconds: number): Promise<void> {
   const outcomes = new Map<string, number>()
   let slowestMs = 0
-  const property = fc.asyncProperty(fc.oneof(wellFormed, damaged), async (source) => {
+  const property = fc.property(fc.oneof(wellFormed, damaged), async (source) => {
     const { outcome, ms } = await measured(source, KEYS, new RenderBudget(FEWER_STEPS))
     const kind = KINDS.find((one) => outcome.includes(one)) ?? 'syntax error'
     outcomes.set(kind, (outcomes.get(kind) ?? 0) + 1)
     slowestMs = Math.max(slowestMs, ms)
   })
-  await fc.assert(property, { seed: SEED, numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: seconds * 1000 })
+  await fc.assert(property, {
+    seed: SEED,
+    numRuns: Number.MAX_SAFE_INTEGER,
+    plugins: [fc.interruptAfterTimeLimit(seconds * 1000)],
+  })
   console.log(
     outcomes,
     `The slowest took ${slowestMs} ms of CPU, and all ${Math.round(process.cpuUsage().user / 1e6)} s.`,

@@ -1,5 +1,5 @@
 /** Generates random templates: well-formed ones that feed their results back into loops, and corrupted variants of them. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { collection, scalar } from '../../../../src/document/node.ts'
 import { encodeShape, shapeKey } from '../../../../src/document/shape.ts'
 import { deepJson, type Keys, keysOf } from './rig.ts'
