@@ -22,12 +22,15 @@ const RETRY_MS_MAX = 10_000
 export class CohortLoop {
   readonly #options: ParticipantOptions
   readonly #directory: string
+  readonly #onChange: ((cohort: Cohort) => void) | undefined
   readonly #sleeper = new Sleeper()
   readonly #views = new Map<string, View>()
   #cohorts: readonly Cohort[] | undefined
   #lastLoggedError = ''
 
-  constructor(options: ParticipantOptions, directory: string) {
+  /** @param onChange Receives this cohort at each change, even while a reconciliation waits for a response. */
+  constructor(options: ParticipantOptions, directory: string, onChange?: (cohort: Cohort) => void) {
+    this.#onChange = onChange
     this.#options = options
     this.#directory = directory
   }
@@ -79,6 +82,7 @@ export class CohortLoop {
         for await (const views of streams.followTogether(paths, { quorum: true, signal })) {
           for (const [path, view] of views) this.#views.set(path, view)
           this.#cohorts = undefined
+          this.#onChange?.(this.#read()[0] as Cohort)
           this.wake()
         }
       } catch (error) {

@@ -67,7 +67,7 @@ export class Participant {
     this.#options = options
     this.#directory = `${ROLLOUTS_DIR}/${group}/${shortId(hashOf(JSON.stringify([paths, live])))}`
     this.#keys = cohortKeysOf(this.#directory)
-    this.#loop = new CohortLoop(options, this.#directory)
+    this.#loop = new CohortLoop(options, this.#directory, ({ state }) => this.#driver?.observe(state))
     const followed = [this.#keys.state, this.#keys.coordinator, this.#keys.slot(this.#id)]
     this.#running = this.#loop.run(followed, ([cohort]) => this.#reconcile(cohort), this.#shutdown.signal)
   }
@@ -129,8 +129,7 @@ export class Participant {
     this.#hasSlot = cohort.slots.has(this.#id) || this.isOnTrial
     try {
       if (driver === undefined) return await this.#start(cohort)
-      driver.state = cohort.state
-      driver.step()
+      driver.observe(cohort.state)
       if (cohort.state !== undefined) await this.#updateSlot(driver, cohort, cohort.state)
     } finally {
       await this.#renew()
@@ -158,8 +157,7 @@ export class Participant {
         published = report
       },
     )
-    this.#driver.state = cohort.state
-    this.#driver.step()
+    this.#driver.observe(cohort.state)
   }
 
   async #updateSlot(driver: ProgramDriver, cohort: Cohort, state: RolloutState): Promise<void> {

@@ -14,10 +14,10 @@ const TICK_MS = 250
 
 export class ProgramDriver {
   readonly machine: ParticipantMachine
-  state: RolloutState | undefined
   readonly #options: ParticipantOptions
   readonly #shutdown: AbortSignal
   readonly #onStep: () => void
+  #state: RolloutState | undefined
   #task: ParticipantTask | undefined
   #cancel = new AbortController()
   #timer: NodeJS.Timeout | undefined
@@ -39,7 +39,7 @@ export class ProgramDriver {
     const { program, supervisor } = this.#options
     return {
       nowMs: performance.now(),
-      state: this.state,
+      state: this.#state,
       vitals: supervisor.vitals,
       hasStarted: supervisor.startCount > 0,
       problem: program.problem(),
@@ -48,6 +48,11 @@ export class ProgramDriver {
         return program.newest()?.settings.id
       },
     }
+  }
+
+  observe(state: RolloutState | undefined): void {
+    this.#state = state
+    this.step()
   }
 
   step(input: ParticipantInput = { kind: 'tick' }): void {

@@ -38,7 +38,7 @@ async function startCopy(supervisor, refresh = async () => {}, problem = () => {
       return problem()
     },
   }
-  return { client, log, keys: group.attach(follower, ['/app'], user) }
+  return { client, log, group, keys: group.attach(follower, ['/app'], user) }
 }
 
 test('a rollout proceeds even if the keys never stop changing', async () => {
@@ -70,6 +70,29 @@ test('the error that causes a version to be refused is logged, but not written t
   await expect.poll(status).toMatchObject({ failure: { reason: expect.stringContaining('see the log') } })
   expect(JSON.stringify(await client.get('/_rollouts', { recursive: true }))).not.toContain('Zq9')
   expect(log.lines).toContain('error refusing the new version: check_cmd said Zq9')
+})
+
+test('a participant learns that its version is confirmed while one of its requests hangs', async () => {
+  const supervisor = new Supervisor()
+  await supervisor.start()
+  onTestFinished(() => supervisor.stop())
+  const { client, group } = await startCopy(supervisor)
+  const status = async () => statusesOf(await readCohorts(client, 'web'))[0]
+  await expect.poll(status).toMatchObject({ phase: 'done', updated: 1 })
+
+  // The answer to the last roll call arrives, and its response does not.
+  const response = Promise.withResolvers()
+  onTestFinished(response.resolve)
+  const txn = client.txn.bind(client)
+  let rollCalls = 0
+  vi.spyOn(client, 'txn').mockImplementation(async (body, options) => {
+    const result = await txn(body, options)
+    if (body.changes.some(({ value }) => value?.includes('"passed"')) && ++rollCalls === 2) await response.promise
+    return result
+  })
+  await client.set('/app/value', 'two')
+  await expect.poll(() => rollCalls).toBe(2)
+  await expect.poll(() => group.isOnTrial).toBe(false)
 })
 
 test.for([
