@@ -221,8 +221,8 @@ export class ParticipantMachine {
   }
 
   #useSlot(state: RolloutState, settings: VersionSettings): void {
-    // The program has failed while the slot was being taken. The slot is released later.
-    if (!this.#isIdle) return
+    // The program has failed, or the round has ended, while the slot was being taken. The slot is released later.
+    if (!this.#isIdle || !isRoundActive(this.#facts.state, state.round)) return
     this.#round = state.round
     this.verdict.acquit()
     const isWayBack = this.phase === 'untested' && settings.id === this.good.id
@@ -256,7 +256,6 @@ export class ParticipantMachine {
 
   /** The version cannot even be applied, which no outage explains. The slot still covers the way back. */
   #reject(why: Diagnosis): void {
-    this.#isExcused = false
     this.#blame(why)
     this.verdict.convict()
     this.#goBack()
@@ -267,7 +266,7 @@ export class ParticipantMachine {
     const version = this.#running.id
     this.#log.push(['warn', version, `the new version fails: ${why.output ?? why.reason}`])
     if (!this.#isHealthy) this.verdict.abstain(version, nowMs)
-    else if (!this.#isExcused && !this.#isSuperseded && version === state?.target.id)
+    else if (version === state?.target.id)
       this.verdict.suspect({ ...why, round: this.#round, version, isInTrial: !this.#hasPassed })
   }
 

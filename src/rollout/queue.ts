@@ -53,8 +53,7 @@ export function queueOf(cohort: Cohort, state: RolloutState, others: readonly Co
   const eligible = isConfirmed(state) || witnesses.length === 0 ? [...unhealthy, ...witnesses] : witnesses
   const isReady = ([, report]: Candidate): boolean => isPresent(cohort, report) && report.isProtected !== true
   const isAccepted = phase === 'accepted'
-  const hasCanaryPassed =
-    isAccepted || (!isSuspect && started.some(([, one]) => one.runs === target.id && isHealthy(one)))
+  const hasCanaryPassed = isAccepted || started.some(([, one]) => one.runs === target.id && isHealthy(one))
   return {
     capacity,
     next: isAccepted ? waiting.filter(isReady) : safeToUpdate(eligible.filter(isReady), capacity),

@@ -5,6 +5,10 @@ import { settingsOf } from '../../src/rollout/settings.ts'
 export const [OLD, NEW, NEWER] = ['old', 'new', 'newer'].map((value) =>
   settingsOf(new Map([['/app', [['/app/key', value]]]])),
 )
+/** These add another key. */
+export const [OLD_AND_MORE, MORE] = [OLD, NEW].map(({ values }) =>
+  settingsOf(new Map([['/app', [...values.get('/app'), ['/app/more', '1']]]])),
+)
 export const ROUND = 5
 export const STATE_INDEX = 100
 export const FAILURE = { copy: '0', reason: 'it exited' }
@@ -26,6 +30,8 @@ const REPORTS = {
   s: { ...serving(false), isStarting: true, isProtected: true },
   /** Has started with the new version, as a volunteer. */
   v: { ...serving(false), runs: NEW.id, isStarting: true, trying: 0 },
+  /** The same, with keys that are newer than the target. */
+  m: { ...serving(false), runs: MORE.id, isStarting: true, trying: 0 },
   /** Restarted a moment ago, without a check. */
   p: { ...serving(true), isProtected: true },
   t: { ...serving(false), trying: ROUND },
@@ -38,6 +44,15 @@ const REPORTS = {
   /** An agent of 1.3.0. */
   V: { ...serving(true), heard: undefined },
   x: DOWN,
+  /** Unhealthy with the new version. */
+  X: { ...DOWN, runs: NEW.id },
+  /** Serves, but its files cannot be rendered. */
+  b: { ...serving(true), problem: 'check_cmd failed' },
+  /** Has chosen no version yet. */
+  i: { runs: undefined },
+  /** Has refused the target in this round, or in an earlier one. */
+  r: { ...serving(true), refused: { round: ROUND, version: NEW.id, reason: 'it exited' } },
+  R: { ...serving(true), refused: { round: 1, version: NEW.id, reason: 'it exited' } },
   a: { ...DOWN, abstains: NEW.id },
   /** Has just failed, with the old or the new version. */
   f: { ...DOWN, fails: 'old', isProtected: true },
@@ -61,7 +76,10 @@ export function cohortOf(letters: string, { state = {}, slots = {}, size = 0, mi
     modifiedIndex: STATE_INDEX,
     ttl: record.ttl,
   }))
-  return { ...parseCohort(directory, files), versions: new Map([OLD, NEW, NEWER].map((one) => [one.id, one])) }
+  return {
+    ...parseCohort(directory, files),
+    versions: new Map([OLD, NEW, NEWER, OLD_AND_MORE].map((one) => [one.id, one])),
+  }
 }
 
 /** The state after a transaction. */

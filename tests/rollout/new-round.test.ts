@@ -1,11 +1,21 @@
 /** Has a row for each reason to begin a round, or to wait. `cohort.ts` explains the letters. */
 import { expect, test } from 'vitest'
-import { needsNewRound, planRound } from '../../src/rollout/new-round.ts'
-import { settingsOf } from '../../src/rollout/settings.ts'
-import { CONFIRMED, cohortOf, FAILURE, NEW, NEWER, OLD, ROUND, STATE_INDEX, stateAfter } from './cohort.ts'
+import { fixedChange, needsNewRound, planRound } from '../../src/rollout/new-round.ts'
+import { isInProgress } from '../../src/rollout/queue.ts'
+import {
+  CONFIRMED,
+  cohortOf,
+  FAILURE,
+  MORE,
+  NEW,
+  NEWER,
+  OLD,
+  OLD_AND_MORE,
+  ROUND,
+  STATE_INDEX,
+  stateAfter,
+} from './cohort.ts'
 
-/** It keeps the change of `NEW`, and adds another key. */
-const MORE = settingsOf(new Map([['/app', [...NEW.values.get('/app'), ['/app/more', '1']]]]))
 const TAKEN = { 0: { isTaken: true } }
 const confirmedAt = ({ id }, index) => ({ state: { good: { id, index }, target: { id, index } } })
 
@@ -24,10 +34,22 @@ test.each([
   ['other keys change before the first slot', MORE, { ownRound: ROUND }, false],
   ['other keys change during a roll call', MORE, { ownRound: ROUND, letters: 'Ok', size: 2 }, false],
   ['other keys change, and the round may be days old', MORE, {}, true],
+  ['other keys change, and the last one that may is on trial', MORE, { slots: TAKEN, letters: 'FO' }, false],
+  [
+    'other keys change, and a holder is silent',
+    MORE,
+    { slots: { 0: { isTaken: true, passed: 7 } }, letters: 'nO' },
+    false,
+  ],
+  ['other keys change, and no participant is healthy', MORE, { ownRound: ROUND, letters: 'xx' }, true],
+  ['other keys change after the confirmation', MORE, { ownRound: ROUND, state: CONFIRMED }, true],
+  ['a volunteer has started with the newest keys', MORE, { ownRound: ROUND, letters: 'mOO' }, true],
   ['other keys change, and the round lacks capacity', MORE, { ownRound: ROUND, letters: 'nO' }, true],
   ['other keys change, and the round has stopped', MORE, { ownRound: ROUND, state: { failure: FAILURE } }, true],
   ['another cohort has confirmed other values in between', NEW, { other: confirmedAt(NEWER, 20) }, true],
   ['another cohort has confirmed the same values in between', NEW, { other: confirmedAt(NEW, 20) }, false],
+  ['another cohort has confirmed other values earlier', NEW, { other: confirmedAt(NEWER, 1) }, false],
+  ['another cohort is ahead of this view', NEW, { other: confirmedAt(NEWER, 60) }, false],
 ])('a round begins if %s: $3', (_, settings, { ownRound = 0, ...given }, expected) => {
   expect(needsNewRound(viewOf(settings, given), ownRound)).toBe(expected)
 })
@@ -39,8 +61,46 @@ test.each([
   ['a change on top of a refused one', MORE, { state: { failure: FAILURE } }, { phase: 'retest', earlier: FAILURE }],
   ['a change on top of an unconfirmed one', MORE, {}, { phase: 'trial', target: { since: 2 } }],
   ['a change after one in another cohort', MORE, { other: confirmedAt(NEWER, 20) }, { good: { id: NEWER.id } }],
+  [
+    'a change that another cohort has confirmed',
+    NEWER,
+    { other: confirmedAt(NEWER, 20) },
+    { phase: 'trial', good: { id: OLD.id } },
+  ],
 ])('%s begins a round', (_, settings, given, expected) => {
   expect(stateAfter(planRound(viewOf(settings, given), { name: 'a', good: OLD }, undefined).txn)).toMatchObject(
     expected,
   )
+})
+
+test.each([
+  ['a fix', NEWER, { failure: FAILURE }, ['/app/key']],
+  ['a change on top of a refused one', MORE, { failure: FAILURE }, []],
+  ['a change during a trial', NEWER, {}, []],
+])('the refused keys that %s declares fixed', (_, settings, state, expected) => {
+  expect(fixedChange(viewOf(settings, { state })).map(([key]) => key)).toEqual(expected)
+})
+
+test.each([
+  ['the values that its participant runs', OLD, [OLD], 'confirmed'],
+  ['newer values', NEW, [OLD, NEW], 'trial'],
+])('the first round of a cohort finds %s', (_, settings, saves, phase) => {
+  const view = viewOf(settings)
+  const first = { ...view, cohort: { ...view.cohort, state: undefined } }
+  const planned = planRound(first, { name: 'a', good: OLD }, undefined)
+  expect([needsNewRound(first, 0), planned.saves, stateAfter(planned.txn).phase]).toEqual([true, saves, phase])
+  expect(stateAfter(planned.txn).target.since).toBeUndefined()
+})
+
+test('a change on top of a refused one is not blamed for it, and keeps the last good version', () => {
+  const planned = (other) => {
+    const view = viewOf(MORE, { state: { failure: FAILURE }, other })
+    return stateAfter(planRound(view, { name: 'a', good: OLD }, undefined).txn)
+  }
+  expect(planned().target.since).toBeUndefined()
+  expect(planned(confirmedAt(OLD_AND_MORE, 20))).toMatchObject({ phase: 'retest', good: { id: OLD.id } })
+})
+
+test('a pipeline need not wait while participants catch up with a confirmed version', () => {
+  expect([{}, CONFIRMED].map((state) => isInProgress(cohortOf('Nt', { state }), []))).toEqual([true, false])
 })

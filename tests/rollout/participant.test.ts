@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ParticipantMachine } from '../../src/rollout/participant.ts'
 import { slotStep } from '../../src/rollout/slot.ts'
-import { CONFIRMED, cohortOf, FAILURE, NEW, NEWER, OLD, ROUND } from './cohort.ts'
+import { CONFIRMED, cohortOf, FAILURE, NEW, NEWER, OLD, ROUND, stateAfter } from './cohort.ts'
 
 const NAMES = new Map([OLD, NEW, NEWER].map(({ id, values }) => [id, values.get('/app')[0][1]]))
 const PASSING = { uptimeMs: 60_000, check: 'passing', hasPassed: true }
@@ -13,6 +13,9 @@ const VITALS = {
   hangs: { ...PASSING, check: 'failing', hasPassed: false },
   exits: { ...PASSING, exit: 'it exited' },
   'runs briefly': { uptimeMs: 100, check: 'none', hasPassed: false },
+  'runs long': { uptimeMs: 3_000, check: 'none', hasPassed: false },
+  'works briefly': { ...PASSING, uptimeMs: 100 },
+  'starts slowly': { uptimeMs: 60_000, check: 'pending', hasPassed: false },
 }
 const target = ({ id }) => ({ target: { id, index: 3 } })
 const STATES = {
@@ -20,16 +23,25 @@ const STATES = {
   'possible outage': { outage: 'possible' },
   'outage ends': {},
   stop: { failure: FAILURE },
+  retest: { earlier: FAILURE, round: ROUND + 1 },
+  retry: { round: ROUND + 1 },
   confirm: CONFIRMED,
   accept: { ...CONFIRMED, isAccepted: true, round: ROUND + 1 },
   revert: { ...target(OLD), round: ROUND + 1 },
   'newer change': { ...target(NEWER), round: ROUND + 1 },
+  'outage in it': { ...target(NEWER), round: ROUND + 1, outage: 'proven' },
 }
 const INPUTS = {
   restarted: { kind: 'applied', hasRestarted: true },
   reloaded: { kind: 'applied', hasRestarted: false },
   passes: { kind: 'trial ended', failure: undefined },
   fails: { kind: 'trial ended', failure: 'no answer' },
+}
+const FACTS = {
+  problem: { problem: { reason: 'check_cmd failed' } },
+  'problem ends': { problem: undefined },
+  'no process yet': { hasStarted: false },
+  'keys unreadable': { newestId: undefined },
 }
 const TRYING = 'slot, restarted'
 const PASSED = `${TRYING}, passes`
@@ -48,7 +60,7 @@ function play(events: string, initial = {}, start = VITALS.works) {
     if (event in VITALS) facts.vitals = VITALS[event]
     else if (event in STATES) facts.state = cohortOf('', { state: STATES[event] }).state
     else if (/^\d+ s$/.test(event)) facts.nowMs += 1000 * Number.parseInt(event, 10)
-    else if (event === 'problem') facts.problem = { reason: 'check_cmd failed' }
+    else if (event in FACTS) Object.assign(facts, FACTS[event])
     else if (event === 'slot')
       input = { kind: 'slot', state: facts.state, settings: cohortOf('').versions.get(facts.state.target.id) }
     else expect(INPUTS).toHaveProperty([event])
@@ -58,8 +70,8 @@ function play(events: string, initial = {}, start = VITALS.works) {
 }
 
 function summaryOf({ phase, task, report }: ParticipantMachine): string {
-  const { runs, trying, refused, unhealthy, abstains, isProtected, fails } = report
-  const flags = { busy: trying !== undefined, refuses: refused, unhealthy, abstains, protected: isProtected }
+  const { runs, trying, refused, problem, unhealthy, abstains, isProtected, fails } = report
+  const flags = { busy: trying !== undefined, refuses: refused, problem, unhealthy, abstains, protected: isProtected }
   return [
     phase,
     phase === 'switching' || phase === 'applying' ? `→ ${NAMES.get(task.settings.id)}` : (NAMES.get(runs) ?? 'none'),
@@ -72,14 +84,26 @@ test.each([
   ['', 'steady, old'],
   ['starts', 'steady, old, protected'],
   ['runs briefly', 'steady, old, protected'],
+  ['runs long', 'steady, old'],
+  ['starts slowly', 'steady, old, protected'],
+  ['starts, no process yet', 'steady, old'],
+  ['problem', 'steady, old, problem'],
+  ['problem, problem ends', 'steady, old'],
+  ['no process yet, problem', 'steady, old, problem, unhealthy, fails old'],
+  ['30 s, sickens', 'steady, old, unhealthy, protected, fails old'],
   ['sickens, 9 s', 'steady, old, unhealthy, protected, fails old'],
   ['sickens, 10 s', 'steady, old, unhealthy, fails old'],
   ['sickens, 30 s', 'steady, old, unhealthy'],
   ['sickens, stop, 29 s', 'steady, old, unhealthy, abstains, fails old'],
+  ['sickens, retest, 29 s', 'steady, old, unhealthy, abstains, fails old'],
+  ['sickens, stop, 30 s', 'steady, old, unhealthy'],
   ['exits, stop', 'steady, old, unhealthy, fails old'],
+  ['exits, works briefly', 'steady, old, unhealthy, fails old'],
+  ['exits, starts slowly', 'steady, old, unhealthy, protected, fails old'],
   ['exits, runs briefly', 'steady, old, unhealthy, protected, fails old'],
   ['slot', 'applying, → new, busy'],
   [`${FAILING}, slot`, 'failing, old, busy, fails new'],
+  ['stop, slot', 'steady, old'],
   ['starts, accept, slot', 'switching, → new, busy'],
   ['confirm, slot', 'applying, → new, busy'],
   ['hangs, confirm, slot', 'switching, → new, busy, unhealthy, fails old'],
@@ -94,6 +118,7 @@ test.each([
   [PASSED, 'unconfirmed, new'],
   [`${TRYING}, stop`, 'untested, none'],
   ['slot, reloaded, stop', 'switching, → old, busy'],
+  ['slot, reloaded, passes, possible outage, sickens, fails, works, stop', 'unconfirmed, new'],
   [`${TRYING}, accept`, 'steady, new'],
   [FAILING, 'failing, old, busy, fails new'],
   [`${TRYING}, exits, fails`, 'switching, → old, busy'],
@@ -108,6 +133,11 @@ test.each([
   [`${PASSED}, newer change, ${TRYING}, exits, fails`, 'switching, → new, busy'],
   [`${PASSED}, revert, ${TRYING}, exits, fails`, 'switching, → new, busy'],
   [`${PASSED}, newer change, exits, fails, works, restarted, passes`, 'steady, old'],
+  [`${PASSED}, retry, exits, fails, works, restarted, passes`, 'steady, old, refuses'],
+  [
+    `${PASSED}, newer change, ${BACK}, outage in it, newer change, works, passes, exits, fails, 10 s`,
+    'switching, → old, busy',
+  ],
 
   [`${TRYING}, starts, revert`, 'untested, none, protected'],
   [`${TRYING}, revert, slot`, 'switching, → old, busy'],
@@ -136,6 +166,10 @@ test.each([
   [`${TRYING}, outage, outage ends, exits, fails, works, restarted, passes`, 'steady, old'],
   [`outage, outage ends, ${BACK}, works, passes`, 'steady, old, refuses'],
   [`${BACK}, works, passes, newer change`, 'steady, old'],
+  [`${BACK}, stop, works, passes`, 'steady, old'],
+  ['slot, problem, reloaded, reloaded', 'steady, old, refuses, problem'],
+  ['slot, problem, reloaded, reloaded, problem ends, 4 s', 'steady, old, refuses, problem'],
+  ['slot, problem, reloaded, reloaded, problem ends, 5 s', 'steady, old, refuses'],
 
   [`exits, ${TRYING}, fails, restarted`, 'steady, old, unhealthy, abstains, fails old'],
   [`exits, ${TRYING}, fails, restarted, 15 s`, 'steady, old, unhealthy, fails old'],
@@ -146,7 +180,9 @@ test.each([
 
 test.each([
   [{}, '', 'steady, old, protected'],
+  [{}, 'hangs, stop', 'steady, old, unhealthy'],
   [{ trial: NEW }, '', 'applying, → new, busy'],
+  [{ trial: NEW }, 'stop', 'switching, → old, busy'],
   [{ trial: NEW }, 'restarted, works, passes', 'unconfirmed, new'],
   [{ trial: NEW }, 'restarted, exits, fails, restarted', 'steady, old, unhealthy, abstains'],
   [{ trial: NEW, isStopped: true }, 'restarted, works, passes', 'unconfirmed, new'],
@@ -158,19 +194,43 @@ test.each([
   expect(summaryOf(play(events, initial, VITALS.starts).machine)).toBe(expected),
 )
 
-test('a program that has exited with the last good version is started again after a second', () => {
-  const hasNewTask = (nowMs) => {
-    const { machine, facts } = play('exits')
-    const { task } = machine
-    machine.step({ kind: 'tick' }, { ...facts, nowMs })
-    return machine.task !== task
-  }
-  expect([999, 1_000].map(hasNewTask)).toEqual([false, true])
+test.each([
+  ['exits', 999, false],
+  ['exits', 1_000, true],
+  ['exits, works', 1_000, false],
+])('with the last good version, after "%s" and %d ms, the program is started again: %s', (events, nowMs, expected) => {
+  const { machine, facts } = play(events)
+  const { task } = machine
+  machine.step({ kind: 'tick' }, { ...facts, nowMs })
+  expect(machine.task !== task).toBe(expected)
+})
+
+test.each([
+  ['starts slowly', true],
+  ['runs briefly', true],
+  ['runs long', undefined],
+  ['works briefly', undefined],
+])('a new program that %s is reported as starting: %s', (events, expected) => {
+  expect(play(events, {}, VITALS.starts).machine.report.isStarting).toBe(expected)
+})
+
+test.each([
+  [PASSED, false],
+  ['exits', true],
+  [`${TRYING}, outage, sickens, fails, 1 s`, true],
+  [BACK, true],
+])('after "%s", time alone may cause a transition: %s', (events, expected) => {
+  expect(play(events).machine.needsTicks).toBe(expected)
 })
 
 test.each([
   ['a newer version is being rolled out', '', true],
   ['it is on trial', PASSED, true],
+  ['it can go back from a stopped rollout', `${PASSED}, stop`, true],
+  ['it may have a refusal to report', `${BACK}, exits, fails, keys unreadable`, true],
+  ['a round for the newest version has not begun', 'newer change', true],
+  ['that round has not begun in 30 s of crashes', 'newer change, exits, 30 s', false],
+  ['the newer version is refused, and the program has just started', 'stop, 30 s, works briefly', true],
   ['it has the newest version', `${PASSED}, confirm`, false],
   ['the newer version has failed here', `exits, ${TRYING}, fails, restarted`, false],
   ['the newer version is refused, and the program has run for long', 'stop', false],
@@ -180,6 +240,12 @@ test.each([
   const { machine, facts } = play(events)
   expect(machine.mayRecover(facts)).toBe(expected)
 })
+
+function writeAfter(events: string, slot, state = {}) {
+  const { machine } = play(events)
+  const cohort = cohortOf('', { state, slots: slot && { a: slot } })
+  return slotStep(cohort, cohort.state, 'a', { name: 'a', ...machine.report }, machine)
+}
 
 const OFFERED = { isTaken: false }
 const FREE = { isTaken: false, isFree: true }
@@ -202,8 +268,31 @@ test.each([
   [`${PASSED}, confirm`, { isTaken: true, passed: 0 }, CONFIRMED, undefined],
   [`${PASSED}, confirm`, OFFERED, CONFIRMED, 'release'],
   [`${BACK}, works, passes`, { isTaken: true }, {}, 'refuse'],
+  [`${BACK}, works, passes`, undefined, { failure: FAILURE }, undefined],
+  [PASSED, undefined, STATES['newer change'], undefined],
+  ['exits, works briefly', FREE, {}, 'take'],
 ])('after "%s", with the slot %j and the state %j, a participant writes: %s', (events, slot, state, expected) => {
-  const { machine } = play(events)
-  const cohort = cohortOf('', { state, slots: slot && { a: slot } })
-  expect(slotStep(cohort, cohort.state, 'a', { name: 'a', ...machine.report }, machine)?.name).toBe(expected)
+  expect(writeAfter(events, slot, state)?.name).toBe(expected)
+})
+
+test.each([
+  ['a slot is taken', '', OFFERED, { value: { name: 'a', round: ROUND, isTaken: true } }],
+  ['a slot has passed', PASSED, { isTaken: true }, { value: { name: 'a', round: ROUND, isTaken: true, passed: 0 } }],
+  [
+    'a lost slot has not passed yet',
+    `${PASSED}, sickens, fails`,
+    undefined,
+    { value: { name: 'a', round: ROUND, isTaken: true } },
+  ],
+  ['a slot is released', '', { isTaken: true }, { action: 'delete' }],
+])('the stored record when %s', (_, events, slot, expected) => {
+  const [{ action, value }] = writeAfter(events, slot).txn.changes
+  expect(value === undefined ? { action } : { value: JSON.parse(value) }).toEqual(expected)
+})
+
+test.each([
+  [`${BACK}, works, passes`, 'a'],
+  [`${PASSED}, exits, fails, works, restarted, passes`, undefined],
+])('after "%s", the participant that must be the first to retest is %s', (events, judge) => {
+  expect(stateAfter(writeAfter(events).txn).failure.judge).toBe(judge)
 })
