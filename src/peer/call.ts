@@ -28,7 +28,7 @@ export function connectTo(url: string, tls: PeerTls | undefined): Client {
   return openClient(url, tls, RESPONSE_BYTES_MAX, CONNECT_MS_MAX)
 }
 
-/** Sends one request. An abort destroys `client`, because undici ignores a request's signal while it connects. */
+/** Sends one request. An abort destroys `client`, so that no unfinished connection attempt outlives it. */
 export async function sendPeerRequest(client: Client, { signal, ...request }: PeerRequest): Promise<PeerResponse> {
   using _abort = addAbortListener(signal, () => void client.destroy(new Error('it did not answer in time')))
   const { statusCode, headers, body } = await client.request(request)

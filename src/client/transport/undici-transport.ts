@@ -13,13 +13,14 @@ import { connectorOf } from './connector.ts'
 import type { ClientCredentials } from './credentials.ts'
 import { IDLE_MS_MAX } from './lean-connection.ts'
 import { LeanPool, type LeanPoolOptions } from './lean-pool.ts'
+import { noteRequestStart, type RequestProgress } from './request-start.ts'
 import { type Request, type StreamingResponse, sendWithRedirects, type Transport } from './transport.ts'
 
 /** Connections to the servers of one cluster. */
 export class UndiciTransport implements Transport {
-  readonly #requestAgent: Agent
+  readonly #requestAgent: Dispatcher
   /** Watches hold a connection while they wait, so they have their own pool and cannot starve heartbeats. */
-  readonly #watchAgent: Agent
+  readonly #watchAgent: Dispatcher
   /** A lean client's pools for short requests, by origin. Beyond `ENDPOINTS_MAX` the oldest is closed. */
   readonly #leanPools = new Map<string, LeanPool>()
   readonly #leanPoolOptions: LeanPoolOptions | undefined
@@ -31,12 +32,11 @@ export class UndiciTransport implements Transport {
   constructor(settings: ClientSettings) {
     const { credentials, connectionsMax, watchesMax, lean } = settings
     const connect = connectorOf(settings, CONNECT_MS_MAX)
-    const agentOf = (connections: number): Agent =>
+    const agentOf = (connections: number): Dispatcher =>
       // With HTTP/2 allowed, a pool opens one connection at a time, so requests would queue behind a dead server.
-      new Agent({ allowH2: false, pipelining: 1, keepAliveTimeout: IDLE_MS_MAX, connect, connections }).on(
-        'connectionError',
-        (_origin, _targets, error) => this.#neverSent.add(error),
-      )
+      new Agent({ allowH2: false, pipelining: 1, keepAliveTimeout: IDLE_MS_MAX, connect, connections })
+        .on('connectionError', (_origin, _targets, error) => this.#neverSent.add(error))
+        .compose(noteRequestStart)
     this.#requestAgent = agentOf(connectionsMax)
     this.#watchAgent = agentOf(watchesMax)
     if (lean)
@@ -82,8 +82,7 @@ export class UndiciTransport implements Transport {
   }
 
   /**
-   * Uses our own timeout, because undici's is up to a second late and excludes the time to connect. In undici's pools even ours takes
-   * effect only once the connection has been made or has failed, since they check the signal no sooner.
+   * Uses our own timeout, because undici's is up to a second late and excludes the time to connect.
    * @param trusted Whether credentials may be sent to this server.
    */
   async #request(
@@ -92,7 +91,7 @@ export class UndiciTransport implements Transport {
     request: Request,
     timeoutMs: number,
     trusted: boolean,
-  ): Promise<Dispatcher.ResponseData> {
+  ): Promise<Dispatcher.ResponseData<unknown>> {
     const { form, signal, contentType = 'application/x-www-form-urlencoded' } = request
     const { authorization, explainDenialHeaders } = this.#credentials
     const authHeaders =
@@ -113,12 +112,17 @@ export class UndiciTransport implements Transport {
     if (this.#leanPoolOptions !== undefined && request.isWatch !== true && !this.#isClosed)
       return this.#leanPoolOf(origin, this.#leanPoolOptions).request(options, request, timeoutMs)
     const timeout = new AbortController()
-    const timer = setTimeout(() => timeout.abort(new errors.HeadersTimeoutError()), timeoutMs)
+    const progress: RequestProgress = { isStarted: false }
+    using _timer = setTimeout(() => timeout.abort(this.#timeoutError(progress, timeoutMs)), timeoutMs)
     options.signal = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
-    try {
-      return await (request.isWatch === true ? this.#watchAgent : this.#requestAgent).request(options)
-    } finally {
-      clearTimeout(timer)
-    }
+    const agent = request.isWatch === true ? this.#watchAgent : this.#requestAgent
+    return await agent.request({ ...options, opaque: progress })
+  }
+
+  #timeoutError({ isStarted }: RequestProgress, timeoutMs: number): Error {
+    if (isStarted) return new errors.HeadersTimeoutError()
+    const error = new errors.ConnectTimeoutError(`no connection within ${timeoutMs} ms`)
+    this.#neverSent.add(error)
+    return error
   }
 }

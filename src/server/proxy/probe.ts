@@ -21,16 +21,12 @@ export function probe(
   proxyId: string,
   timeoutMs: number,
 ): Promise<ProbeResult | undefined> {
-  return new Promise((done) => {
-    const signal = AbortSignal.timeout(timeoutMs)
-    // undici honours the signal only once it has a connection.
-    signal.addEventListener('abort', () => done(undefined))
-    member.request({ method: 'GET', path, headers: [PROXY_CHAIN_HEADER, proxyId], signal }).then(
-      ({ statusCode, headers, body }) => {
-        body.dump().catch(() => {})
-        done({ status: statusCode, identity: parseIdentityHeaders(headers) })
-      },
-      () => done(undefined),
-    )
-  })
+  const signal = AbortSignal.timeout(timeoutMs)
+  return member.request({ method: 'GET', path, headers: [PROXY_CHAIN_HEADER, proxyId], signal }).then(
+    ({ statusCode, headers, body }) => {
+      body.dump().catch(() => {})
+      return { status: statusCode, identity: parseIdentityHeaders(headers) }
+    },
+    () => undefined,
+  )
 }
