@@ -62,14 +62,15 @@ export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): Rollou
   const { state } = cohort
   const { paths, target, good } = state
   const failure = found && { copy: found.copy, reason: found.reason }
-  const participantStatuses = [...cohort.reports.values()]
+  const reports = [...cohort.reports.values()]
+  const participantStatuses = reports
+    // The last report of a crashed participant outlives it briefly, so that the coordinator learns the reason.
+    .filter(({ isStale, unhealthy }) => !isStale || unhealthy === undefined)
     .map((report) => participantStatus(report, state, failure !== undefined))
     .sort(byName)
   const isAllUpdated =
     isConfirmed(state) &&
-    [...cohort.reports.values()].every(
-      ({ runs, trying, problem }) => runs === target.id && (trying ?? problem) === undefined,
-    )
+    reports.every(({ runs, trying, problem }) => runs === target.id && (trying ?? problem) === undefined)
   const isBehind = cohort.seenIndex < 0
   const warning =
     failure !== undefined ? undefined : isAllUpdated && isBehind ? BEHIND_WARNING : warningFor(cohort, state, others)

@@ -89,7 +89,8 @@ test('every page fits every screen width and shows the content described in the 
   for (const at of [0, 1]) expect(new Set(looks.map((look) => look[at])).size, 'one for each status').toBe(4)
 
   await page.goto(`${url}/muster/console/#/rollouts/web`)
-  const shown = /stopped.*a larger pool\s*by 127.0.0.1.*Last good.*web-1\w{8}refused web-2\w{8}held back/s
+  const shown =
+    /stopped.*Last good.*Changed since.*pool-sizea larger pool\s*by 127.0.0.1.*web-1\w{8}refused web-2\w{8}held back/s
   await expect.poll(() => page.getByRole('region', { name: 'web' }).textContent()).toMatch(shown)
 
   // What these pages say is tested in failures.test.ts.

@@ -44,6 +44,8 @@ const REPORTS = {
   /** An agent of 1.3.0. */
   V: { ...serving(true), heard: undefined },
   x: DOWN,
+  /** Has crashed, and left a last report. */
+  C: { ...DOWN, ttl: 1 },
   /** Unhealthy with the new version. */
   X: { ...DOWN, runs: NEW.id },
   /** Serves, but its files cannot be rendered. */

@@ -172,6 +172,10 @@ test.each([
   expect(statusOf(cohortOf('O', { slots: { 9: slot } })).failure.reason).toMatch(reason)
 })
 
+test('the status lists silent and unhealthy participants, but none that has crashed and left', () => {
+  expect(statusOf(cohortOf('KxC')).copies.map(({ name }) => name)).toEqual(['0', '1'])
+})
+
 test('no participant volunteers while a killed one may hold a slot', () => {
   const slots = { 0: { ...PASSED, passed: 7 } }
   expect(needsVolunteer([cohortOf('NKK', { slots })], NEW.id, false)).toBe(false)
