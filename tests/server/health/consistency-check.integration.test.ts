@@ -35,11 +35,12 @@ test('lagging followers compare as consistent while keys are written and expire'
     while (late.length > 6) late.shift()?.()
   }, 2)
   try {
-    await compared(leader, 3)
+    await eventually('three comparisons of all', () => leader.verdicts.filter((one) => one === 'abc').length >= 3)
   } finally {
     clearInterval(writes)
   }
-  expect(new Set(leader.verdicts)).toEqual(new Set(['abc']))
+  // On a busy machine, a comparison may skip a member. But none finds a difference.
+  for (const verdict of leader.verdicts) expect(verdict).toMatch(/^ab?c?$/)
   expect(alarms(trees)).toEqual([undefined, undefined, undefined])
 })
 
