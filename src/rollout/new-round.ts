@@ -92,12 +92,16 @@ export function planRound(
   }
 }
 
-/** A change to other keys waits until the change on trial is confirmed or refused, so that each is evaluated separately. */
+/**
+ * A change to other keys waits until the change on trial is confirmed or refused, so that each is evaluated separately. It does not wait
+ * during an outage, which may last until that very change ends it.
+ */
 function mustWait({ cohort, others, scope, settings }: RoundView, state: RolloutState, ownRound: number): boolean {
   // A round that another coordinator began, and that has reached no participant, may be days old.
   const isCurrent = [ownRound, ...[...cohort.slots.values()].map(({ round }) => round)].includes(state.round)
   return (
     isCurrent &&
+    state.outage !== 'proven' &&
     isInProgress(cohort, others) &&
     ![...cohort.reports.values()].some(({ runs }) => runs === settings.id) &&
     containsChanges(settings, scope, changesOf(cohort, state.target))

@@ -111,7 +111,10 @@ export function isInProgress(cohort: Cohort, others: readonly Cohort[]): boolean
 export function needsVolunteer(cohorts: readonly Cohort[], newestId: string, isRefused: boolean): boolean {
   const reports = cohorts.flatMap((cohort) => [...cohort.reports.values()])
   if (reports.some((one) => one.runs === newestId && (one.isStale || !isHealthy(one)))) return false
-  const killed = reports.filter(({ isStale }) => isStale)
+  // A participant that was killed while it held a slot is evidence against the target, and not against the last good version.
+  const killed = cohorts.flatMap(({ reports, slots }) =>
+    [...reports].flatMap(([id, report]) => (report.isStale && !slots.has(id) ? report : [])),
+  )
   const isDown = !reports.some(isHealthy)
   if (isRefused) return isDown && killed.some(({ isStarting }) => isStarting)
   return isDown || (killed.length > 1 && !cohorts.some(hasSilentHolder))

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { CoordinatorMachine } from '../../src/rollout/coordinator.ts'
 import { needsVolunteer } from '../../src/rollout/queue.ts'
 import { statusOf } from '../../src/rollout/status.ts'
-import { CONFIRMED, cohortOf, FAILURE, NEW, ROUND, STATE_INDEX, stateAfter } from './cohort.ts'
+import { CONFIRMED, cohortOf, FAILURE, NEW, NEWER, ROUND, STATE_INDEX, stateAfter } from './cohort.ts'
 
 const OFFERED = { isTaken: false }
 const TAKEN = { isTaken: true }
@@ -180,6 +180,7 @@ test('no participant volunteers while a killed one may hold a slot', () => {
   const slots = { 0: { ...PASSED, passed: 7 } }
   expect(needsVolunteer([cohortOf('NKK', { slots })], NEW.id, false)).toBe(false)
   expect(needsVolunteer([cohortOf('tKK', { slots: { 0: TAKEN } })], NEW.id, false)).toBe(true)
+  expect(needsVolunteer([cohortOf('ODD', { slots: { 1: PASSED, 2: TAKEN } })], NEWER.id, false)).toBe(false)
 })
 
 test('a roll call waits a second for its last answer, counts for three, and covers one offer', () => {

@@ -42,6 +42,7 @@ test.each([
     false,
   ],
   ['other keys change, and no participant is healthy', MORE, { ownRound: ROUND, letters: 'xx' }, true],
+  ['other keys change during an outage', MORE, { slots: TAKEN, state: { outage: 'proven' } }, true],
   ['other keys change after the confirmation', MORE, { ownRound: ROUND, state: CONFIRMED }, true],
   ['a volunteer has started with the newest keys', MORE, { ownRound: ROUND, letters: 'mOO' }, true],
   ['other keys change, and the round lacks capacity', MORE, { ownRound: ROUND, letters: 'nO' }, true],

@@ -54,8 +54,11 @@ export class Rules {
     for (const what of ['restore', 'network']) this.#see(what)
     for (const { name } of this.#world.services) this.#excused.add(name)
     for (const value of this.#world.stored()) Object.assign(this.#writes.get(value), STORED)
-    for (const { key: path, value } of this.#world.store.files('/_rollouts'))
+    for (const { key: path, value } of this.#world.store.files('/_rollouts')) {
       if (path.endsWith('/state')) this.#noteState(path, value, 'backup')
+      // The backup has the start of a trial, and not its end.
+      if (path.includes('/turns/')) this.#see(`doubt in ${JSON.parse(value).name}`)
+    }
   }
 
   /** A fault hits a copy. If a change is on trial there, nobody can tell that it is not to blame. */
@@ -119,7 +122,9 @@ export class Rules {
     const isDown = this.#isDown(host)
     // When no copy works, rule 6 comes first.
     const isDeadly = [...ledger.lanes.values()].some(({ good }) => good.some((value) => value.endsWith('explodes')))
-    if (host.program === undefined ? isDeadly : isDown) ledger.lift()
+    // The restored report of a starting copy looks like that of a copy that was killed while starting.
+    const seemsDeadly = isDown && this.#isRecent('restore')
+    if (host.program === undefined ? isDeadly || seemsDeadly : isDown) ledger.lift()
     if (ledger.refusals.length > 0 && !host.agent.isCutOff && !this.#isRecent('loss')) {
       const refused = values.find((value) => !had.has(value) && ledger.isRefused(value, now() - NEWS_MS))
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)
