@@ -7,14 +7,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import {
-  API,
-  type Project,
-  SignatureKind,
-  SymbolFlags,
-  type Symbol as TsSymbol,
-  type Type,
-} from 'typescript/unstable/sync'
+import { API, type Project, SignatureKind, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/sync'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/api.ts'
 import { ROOT } from '../../support/child.ts'
@@ -27,7 +20,7 @@ let project: Project
 beforeAll(() => {
   const config = join(ROOT, 'tsconfig.build.json')
   api = new API({ cwd: ROOT })
-  project = api.updateSnapshot({ openProjects: [config] }).getProject(config) as Project
+  project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config) as Project
 })
 afterAll(() => api.close())
 
