@@ -95,8 +95,8 @@ test('a follower recovers when a file operation fails while it installs a snapsh
   const cluster = await startCluster({ args: [...SMALL, '--event-history=1000'] })
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()
-  let round = 0
-  await sweep(async (fault) => {
+  let [round, misses] = [0, 0]
+  await sweep(async function catchUp(fault): Promise<void> {
     await follower.kill()
     const keys = await putAll(leader.url, 'keys', 300, `${++round}`)
     fault.arm()
@@ -105,9 +105,13 @@ test('a follower recovers when a file operation fails while it installs a snapsh
     await child
       .untilOutput(/^musterd is ready|cannot take a snapshot/m)
       .catch((error) => child.exit ?? Promise.reject(error))
-    if (fault.isNone) await child.untilOutput(/installed a snapshot/)
+    if (fault.isNone) await eventually('the follower to catch up', () => keysAt(follower.url))
     await child.end()
     await follower.start()
     expect(await keysAt(follower.url)).toMatchObject(keys)
+    // The leader may not have trimmed its log yet. The run without a fault lists the calls to fail, so it must see a snapshot.
+    if (!fault.isNone || child.stderr.includes('installed a snapshot')) return
+    expect(++misses, 'runs without a snapshot').toBeLessThan(5)
+    await catchUp(fault)
   })
 })
