@@ -7,17 +7,19 @@ import { Ledger } from './ledger.ts'
 
 const BAD = '/app/title@5-leaks'
 const good = ['/app/log@1-works', '/app/pool@2-works', '/app/title@3-works']
-const target = ['/app/log@1-works', '/app/theme@4-works', BAD]
+const EARLIER = '/app/font@0-works'
+const target = ['/app/log@1-works', '/app/theme@4-works', EARLIER, BAD]
 
 test.for([
   ['ends', 'the bad key', '/app/title'],
   ['ends', 'a key that was set with it', '/app/theme'],
   ['ends', 'a key that was removed with it', '/app/pool'],
+  ['ends', 'a key that got an earlier value back with it', '/app/font'],
   ['keeps', 'a key that the change left alone', '/app/log'],
   ['keeps', 'a new key', '/app/host'],
 ])('the ledger %s the rejection of a value after a write to %s', ([outcome, , key]) => {
   const ledger = new Ledger()
-  for (const value of good) ledger.confirmed.set(value, 0)
+  for (const value of [...good, EARLIER]) ledger.confirmed.set(value, 0)
   ledger.refuse({ good, target }, 1)
   ledger.lift(key)
   expect(ledger.isRefused(BAD, 2)).toBe(outcome === 'keeps')

@@ -48,7 +48,9 @@ export class Ledger {
   refuse({ good, target }, atMs = now()): void {
     const news = target.filter((value) => !this.confirmed.has(value))
     const removed = good.map(keyOf).filter((key) => !target.map(keyOf).includes(key))
-    if (news.some(isBad)) this.refusals.push({ values: news, keys: [...news.map(keyOf), ...removed], atMs })
+    // A change may also bring back a value that was confirmed earlier.
+    const keys = [...target.filter((value) => !good.includes(value)).map(keyOf), ...removed]
+    if (news.some(isBad)) this.refusals.push({ values: news, keys, atMs })
   }
 
   /** Nobody can tell which key of a change was at fault, so to alter any of them is a new attempt. Without a key: a retry. */
