@@ -277,12 +277,13 @@ example_serves() {
   if example up --detach --no-build && until_true answered_by 2 && benchmark_holds 6 &&
     example up --detach --no-build --scale web=3 && until_true answered_by 3 &&
     example stop m2 && until_true answered_by 3 &&
-    example up --detach --no-build --no-deps --scale web=1 web && until_true answered_by 1 &&
     example exec -T m1 muster set /config/web/colour blue && until_true example_logs 'the new version works' &&
+    example up --detach --no-build --no-deps --scale web=1 web && until_true answered_by 1 &&
     stops_in_order "$(example ps --quiet web)" && example_logs deregistered; then
     example down --volumes --timeout 5
   else
     example logs --tail 30
+    example down --volumes --timeout 5
     return 1
   fi
 }
