@@ -13,8 +13,8 @@ export class Availability {
   readonly #failedMs = new Map<object, number>()
   /** The hosts that the store has had time to learn of. */
   readonly #known = new Set<object>()
-  /** The services that have had two copies at once. Any other looks like a single copy that is being replaced. */
-  readonly #plural = new Set<object>()
+  /** The most copies that each service has had at once. One that comes while another is away looks like its replacement. */
+  readonly #peaks = new Map<object, number>()
 
   constructor(world) {
     this.#world = world
@@ -27,7 +27,7 @@ export class Availability {
     }
     const reporting = this.#world.copies.filter(({ isReporting }) => isReporting)
     for (const [service, hosts] of Map.groupBy(reporting, ({ service }) => service))
-      if (hosts.length > 1) this.#plural.add(service)
+      this.#peaks.set(service, Math.max(hosts.length, this.#peaks.get(service) ?? 0))
   }
 
   restored(): void {
@@ -42,7 +42,8 @@ export class Availability {
     if (service.hasCheck && service.command !== 'render' && program.isStarting)
       return `${host.name} was stopped in the middle of its start`
     const copies = this.#world.copies.filter((one) => one.service === service && (one === host || this.#known.has(one)))
-    if (service.command !== 'run' || !wasServing || copies.length === 1 || !this.#plural.has(service)) return false
+    const size = Math.min(copies.length, this.#peaks.get(service) ?? 1)
+    if (service.command !== 'run' || !wasServing || size === 1) return false
     // The decision was taken before the address was removed.
     const decidedMs = now() - (service.hasCheck ? LINGER_MS : 0)
     const others = this.#world.hosts.filter(
@@ -52,9 +53,8 @@ export class Availability {
         !one.isOnlyVoter &&
         (isServing(one) || this.#servedMs.get(one) > decidedMs - NOTICE_MS),
     )
-    const min =
-      service.minHealthy < 1 ? Math.max(1, Math.floor(service.minHealthy * copies.length)) : service.minHealthy
-    return others.length < min && `${host.name} was stopped, and ${others.length} of ${copies.length} copies serve`
+    const min = service.minHealthy < 1 ? Math.max(1, Math.floor(service.minHealthy * size)) : service.minHealthy
+    return others.length < min && `${host.name} was stopped, and ${others.length} of ${size} copies serve`
   }
 
   #hasServedSteadily(host): boolean {
