@@ -29,6 +29,15 @@ export class Ledger {
     })
   }
 
+  /** Whether a copy of a release has died while trying a value. That is a rejection, though no coordinator may be left to record it. */
+  hasDiedWith(value: string, paths: string[], files: { key: string; value: string }[]): boolean {
+    return files.some(({ key, value: turn }) => {
+      if (!key.includes('/turns/') || files.some((one) => one.key === key.replace('/turns/', '/copies/'))) return false
+      const { state, target } = this.lanes.get(key.replace(/turns\/.*/, 'state'))
+      return JSON.parse(turn).isTaken && `${state.paths}` === `${paths}` && target.includes(value)
+    })
+  }
+
   /** @param read Gives the text of a version. @returns whether the lane has just stopped. */
   noteState(key: string, state, read: (id: string) => string): boolean {
     const before = this.lanes.get(key)

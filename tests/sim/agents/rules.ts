@@ -316,16 +316,17 @@ export class Rules {
   }
 
   /** It left the store before a value was written that the group has confirmed since. */
-  #isOutdated(value: string, { confirmed }: Ledger, { agent, paths }): boolean {
+  #isOutdated(value: string, ledger: Ledger, { agent, paths, service }): boolean {
     const { leftMs } = this.#writes.get(value)
-    return [...confirmed].some(
+    return [...ledger.confirmed].some(
       ([other, confirmedMs]) =>
         keyOf(other) === keyOf(value) &&
         confirmedMs < agent.startedMs &&
         !this.#lastMs.has(`${other} is refused by ${paths}`) &&
         this.#writes.get(other).atMs >= leftMs &&
         !this.#writes.get(other).isUndone &&
-        !this.#lastMs.has(`${other} failed`),
+        !this.#lastMs.has(`${other} failed`) &&
+        !ledger.hasDiedWith(other, paths, this.#world.store.files(`/_rollouts/${service.name}`)),
     )
   }
 
