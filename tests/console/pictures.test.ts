@@ -71,6 +71,7 @@ test('every page fits every screen width and shows the content described in the 
     await page.goto(`${url}/muster/console/#/${address}`)
     if (name === 'services') await page.getByText('3 deregistered, 13 registered').waitFor()
     if (name === 'service') await page.getByText('db1.internal').waitFor()
+    if (name === 'rollouts') await page.getByText('a larger pool').waitFor()
     await atEveryWidth(page, name, page.getByText(text).first())
     await page.setViewportSize(DESKTOP)
     const times = (await page.locator('main').allInnerTexts()).join().match(/\S* ?\b\d\d:\d\d\b\S*/g) ?? []
