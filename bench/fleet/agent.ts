@@ -140,7 +140,7 @@ export class SimulatedAgent {
   async #watchDrains(from: number, onOpened: () => void): Promise<void> {
     const http = this.#http
     const paths = this.instances.map(({ drainPath }) => drainPath)
-    for (let next = from, failures = 0; !this.#disposables.disposed; ) {
+    for (let next = from, failures = 0; !this.#disposables.disposed;) {
       const endpoint = http.endpoints.pick([])
       const target = streamTarget(paths, { recursive: true, waitIndex: next, pollMs: POLL_MS_DEFAULT }, true)
       const shouldSwitchMember = (): boolean => http.isRenewingLeanClient && http.endpoints.current !== endpoint

@@ -61,7 +61,7 @@ export class FleetReaders {
   }
 
   async #follow(service: number, endpoints: readonly string[], token: string): Promise<void> {
-    for (let index = 0, at = service; !this.#isClosed; ) {
+    for (let index = 0, at = service; !this.#isClosed;) {
       try {
         const { statusCode, headers, body } = await this.#dispatcher.request({
           origin: endpoints[at % endpoints.length] as string,

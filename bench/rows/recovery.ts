@@ -92,7 +92,7 @@ async function measure(
 /** Polls one service at a time, because listings also use the members' limited CPU. */
 async function waitForRecovery(root: MusterClient, deadlineMs: number): Promise<number[]> {
   const all: number[] = []
-  for (let service = 0; service < INSTANCES / INSTANCES_PER_SERVICE; ) {
+  for (let service = 0; service < INSTANCES / INSTANCES_PER_SERVICE;) {
     const renewed = await listRenewed(root, service).catch(() => [])
     if (renewed.length < INSTANCES_PER_SERVICE && performance.now() < deadlineMs) await sleep(POLL_INTERVAL_MS)
     else {

@@ -163,7 +163,7 @@ async function openOldestWatch(
   path: string,
   signal: AbortSignal,
 ): Promise<{ readonly response: Response; readonly oldestIndex: number }> {
-  for (let oldestIndex = 1; ; ) {
+  for (let oldestIndex = 1; ;) {
     try {
       return { response: await openWatch(cluster, path, oldestIndex, signal), oldestIndex }
     } catch (error) {

@@ -125,7 +125,7 @@ async function openToAppend(
     async append(bytes) {
       try {
         if (writeHold?.released !== undefined) await writeHold.released
-        for (let at = 0; at < bytes.length; ) at += await writeAt(file, bytes, at, end + at)
+        for (let at = 0; at < bytes.length;) at += await writeAt(file, bytes, at, end + at)
         if (!USES_O_DSYNC) await file.datasync()
       } catch (error) {
         throw toWriteError(error)

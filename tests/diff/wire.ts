@@ -184,7 +184,7 @@ export function headerOf(answer: Pick<Answer, 'headers'>, name: string): string 
 function unchunk(text: string): { readonly body: string; readonly chunks: number[]; readonly length: number } {
   let body = ''
   const chunks: number[] = []
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const line = text.indexOf('\r\n', at)
     const size = line < 0 ? 0 : Number.parseInt(text.slice(at, line), 16)
     if (line >= 0 && size === 0) return { body, chunks, length: text.length >= line + 4 ? line + 4 : 0 }

@@ -45,7 +45,7 @@ function torn(bytes: Buffer, synced: number, { below }: Chance): Buffer {
   const end = below(2) === 0 ? synced + below(bytes.length - synced + 1) : bytes.length
   const left = Buffer.from(bytes.subarray(0, end))
   if (below(3) === 0) return left
-  for (let at = synced; at < end; ) {
+  for (let at = synced; at < end;) {
     const next = Math.min(at - (at % 512) + 512, end)
     if (below(2) === 0) left.fill(0, at, next)
     at = next

@@ -99,7 +99,7 @@ export async function checkTypes(bugs: readonly Bug[]): Promise<void> {
 
 /** Runs seeds in the copy as it stands. Returns the line of the one that failed, if one did. */
 async function runSeeds(copy: Copy, from: number, to: number): Promise<SeedLine | undefined> {
-  for (let next = from; next <= to; ) {
+  for (let next = from; next <= to;) {
     const [line, cause] = await trySeeds(copy, next, to)
     if (cause === undefined) return line.by === undefined ? undefined : line
     // For ever busy, out of memory, or ended by an error that nobody could catch. On a crowded machine that may be chance, so it has to come twice.
@@ -126,7 +126,7 @@ async function trySeeds(copy: Copy, from: number, to: number): Promise<readonly 
 
 /** Has the simulator look for `bug` alone in the seeds from `from` to `to`. */
 export async function huntAlone(copy: Copy, bug: Bug, from: number, to: number): Promise<Found> {
-  for (let next = from; next <= to; ) {
+  for (let next = from; next <= to;) {
     copy.plant([bug])
     const line = await runSeeds(copy, next, to)
     if (line === undefined) break

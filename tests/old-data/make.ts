@@ -95,7 +95,7 @@ async function seen(member: MemberProcess): Promise<object> {
   for (const path of PATHS) answers[path] = await ask(member, 'GET', path)
   const last = answers['/v2/keys/queue?sorted=true'] as { node: { nodes: { modifiedIndex: number }[] } }
   const end = last.node.nodes.at(-1)?.modifiedIndex ?? 0
-  for (let index = 1; index <= end; ) {
+  for (let index = 1; index <= end;) {
     const path = `/v2/keys/?recursive=true&wait=true&waitIndex=${index}`
     const event = (await ask(member, 'GET', path)) as { node: { modifiedIndex: number } }
     answers[path] = event

@@ -57,7 +57,7 @@ async function run(rig: StoreRig, disk: SavedStore, step: DiskStep): Promise<voi
 /** Every event that can be looked back to, from disk where memory does not reach. */
 async function history(store: StateMachine, disk: SavedStore): Promise<Event[]> {
   const events: Event[] = []
-  for (let from = store.history.clearedTo + 1; from < store.history.memoryFrom; ) {
+  for (let from = store.history.clearedTo + 1; from < store.history.memoryFrom;) {
     const some = await disk.read(from)
     if ('lostUpToIndex' in some) throw new Error(`events up to ${some.lostUpToIndex} are lost`)
     const last = some.at(-1)

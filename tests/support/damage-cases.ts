@@ -75,7 +75,7 @@ function textOf({ index, action, node, prevNode }: Event): string {
 export async function expectWhole(member: LoneMember, { content, events }: Acknowledged): Promise<void> {
   expect(contentOf(member.store)).toEqual(content)
   const known = new Map(events.map((event) => [event.index, textOf(event)]))
-  for (let from = Math.max(member.store.history.clearedTo + 1, events[0]?.index ?? 0); ; ) {
+  for (let from = Math.max(member.store.history.clearedTo + 1, events[0]?.index ?? 0); ;) {
     const read = await member.disk.read(from)
     if ('lostUpToIndex' in read) from = read.lostUpToIndex + 1
     else if (read.length === 0) break

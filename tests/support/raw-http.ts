@@ -142,7 +142,7 @@ function answerLength(text: string, bodiless: boolean, ended: boolean): number {
 /** Takes a chunked body apart. `length` is that of the framing, 0 when its end has not come. */
 function unchunk(text: string): { readonly body: string; readonly length: number } {
   let body = ''
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const line = text.indexOf('\r\n', at)
     if (line < 0) return { body, length: 0 }
     const size = Number.parseInt(text.slice(at, line), 16)

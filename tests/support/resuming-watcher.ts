@@ -60,7 +60,7 @@ export class ResumingWatcher {
 
   async #run(): Promise<void> {
     const { urls } = this.#options
-    for (let turn = 0; !this.#abort.signal.aborted; ) {
+    for (let turn = 0; !this.#abort.signal.aborted;) {
       const url = urls[turn % urls.length] ?? ''
       if (await this.#follow(url)) continue
       turn++

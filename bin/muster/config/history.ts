@@ -134,7 +134,7 @@ async function* changesOf(
   from: number | undefined,
 ): AsyncGenerator<readonly ChangeJson[], void, void> {
   let change: ChangeJson[] = []
-  for (let before = from, more = true; more; ) {
+  for (let before = from, more = true; more;) {
     const page = await client.history(key, { before, limit: PAGE_EVENTS_MAX, quorum: true })
     for (const event of page.events) {
       before = eventIndexOf(event)

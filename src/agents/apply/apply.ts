@@ -106,7 +106,7 @@ async function commit(client: ApplyClient, comparison: Comparison, note: string)
   }
   const capacity = TRANSACTION_LIMITS.changesMax - plan.changes.length - plan.shapeChanges.length
   let emptied = plan.emptiedDirs.slice(0, Math.max(0, capacity))
-  for (let lostResponses = 0; ; ) {
+  for (let lostResponses = 0; ;) {
     // Shapes come last: the history shows one only if it is the first change of its transaction.
     const changes = [
       ...plan.changes,

@@ -58,7 +58,7 @@ export class DocumentSource implements FeedSource {
     options: FollowTogetherOptions,
   ): AsyncGenerator<FeedViews, void, void> {
     const documents = new FollowedDocuments(paths)
-    for (let mustRestart = true; mustRestart; ) {
+    for (let mustRestart = true; mustRestart;) {
       try {
         mustRestart = yield* this.#withDocuments(documents, paths, options)
       } catch (error) {

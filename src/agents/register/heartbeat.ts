@@ -79,7 +79,7 @@ export class SharedHeartbeat {
     // them all.
     const firstMs = performance.now() + initialDelayMs(refreshMs)
     let dueMs = firstMs
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       await pause(dueMs - performance.now(), signal)
       if (signal.aborted) return
       try {

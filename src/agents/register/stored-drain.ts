@@ -69,7 +69,7 @@ export class StoredDrain {
   async #readUntilCurrent(): Promise<void> {
     const { storeSemaphore, outageLog, settings } = this.#context
     const { signal } = this.#shutdown
-    for (let failures = 0; this.#needsRead && !signal.aborted; ) {
+    for (let failures = 0; this.#needsRead && !signal.aborted;) {
       try {
         await storeSemaphore.run(() => this.#readOnce(signal))
       } catch (error) {

@@ -91,7 +91,7 @@ export class ContainerWatcher {
 
   async #run(): Promise<void> {
     const { signal } = this.#shutdown
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const connection = new AbortController()
       const end = (): void => connection.abort()
       signal.addEventListener('abort', end, { once: true })

@@ -63,7 +63,7 @@ export class HostLock {
   async acquire(signal: AbortSignal): Promise<void> {
     const { store, hostName, log } = this.#options
     let deadlineMs: number | undefined
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       signal.throwIfAborted()
       try {
         if (await store.claim(this.#path, this.#value, this.#ttl, signal)) break

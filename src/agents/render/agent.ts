@@ -94,7 +94,7 @@ export class RenderAgent implements KeyConsumer {
 
   async refresh(): Promise<void> {
     // Repeat if the directory was reloaded meanwhile, since a reload stops the jobs.
-    for (let reloading: Promise<void> | undefined; reloading !== this.#reloading; ) {
+    for (let reloading: Promise<void> | undefined; reloading !== this.#reloading;) {
       reloading = this.#reloading
       await reloading
       for (const group of this.#groups) for (const job of group.jobs) group.markChanged(job)

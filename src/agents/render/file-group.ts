@@ -220,7 +220,7 @@ export class FileGroup {
    */
   async #updateAllPossible(all: readonly JobInput[]): Promise<ReadonlyMap<TemplateJob, RenderFailure>> {
     const failures = new Map<TemplateJob, RenderFailure>()
-    for (let inputs = all; inputs.length > 0 && !this.#kill.signal.aborted; ) {
+    for (let inputs = all; inputs.length > 0 && !this.#kill.signal.aborted;) {
       const failure = await this.#updateFiles(inputs)
       if (failure === undefined) break
       const isLeftOut = ([job, snapshots]: JobInput): boolean =>

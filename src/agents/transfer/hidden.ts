@@ -43,7 +43,7 @@ export class HiddenPaths {
   /** Records the hidden paths that lead to this key. Returns true if any of them is new. */
   observe(path: string): boolean {
     let isNew = false
-    for (let at = path.indexOf('/_', this.#root === '/' ? 0 : this.#root.length); at >= 0; ) {
+    for (let at = path.indexOf('/_', this.#root === '/' ? 0 : this.#root.length); at >= 0;) {
       const end = path.indexOf('/', at + 1)
       const hiddenPath = end < 0 ? path : path.slice(0, end)
       if (this.#add(hiddenPath)) isNew = true
@@ -53,7 +53,7 @@ export class HiddenPaths {
   }
 
   #isListedByAncestor(hiddenPath: string): boolean {
-    for (let at = hiddenPath.lastIndexOf('/'); at >= 0 && !hiddenPath.startsWith('/_', at); ) {
+    for (let at = hiddenPath.lastIndexOf('/'); at >= 0 && !hiddenPath.startsWith('/_', at);) {
       const above = hiddenPath.slice(0, at) || '/'
       if (above === this.#root || this.#paths.has(above)) return true
       at = at === 0 ? -1 : hiddenPath.lastIndexOf('/', at - 1)

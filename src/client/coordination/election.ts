@@ -127,7 +127,7 @@ export class Election {
   /** Yields the leader, or undefined, now and at each change, until the signal aborts. @throws ClientError if it is not retriable. */
   async *observe({ signal }: Pick<CampaignOptions, 'signal'> = {}): AsyncGenerator<Leader | undefined, void, void> {
     let lastYielded: number | undefined
-    for (let failures = 0; !isAborted(signal); ) {
+    for (let failures = 0; !isAborted(signal);) {
       try {
         const { at, entries } = await readQueue(this.#client, this.#directory, signal)
         failures = 0

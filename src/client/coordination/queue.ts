@@ -126,7 +126,7 @@ export class QueueTicket {
    */
   async untilFirst(signal: AbortSignal | undefined, onWait?: (first: string) => void): Promise<void> {
     const stopSignal = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal])
-    for (let failures = 0, hasNotified = false; ; ) {
+    for (let failures = 0, hasNotified = false; ;) {
       try {
         const { at: position, entries } = await readQueue(this.#client, this.#directory, stopSignal)
         const at = entries.findIndex((entry) => entry.number === this.number)

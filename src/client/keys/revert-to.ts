@@ -63,7 +63,7 @@ export async function commitRevertTo(
   warn: Warn,
 ): Promise<Committed | undefined> {
   let deniedShape: string | undefined
-  for (let changes = planned; changes.length > 0; ) {
+  for (let changes = planned; changes.length > 0;) {
     const conditions = changes.map(({ key }): TxnCondition => {
       const prevIndex = indexes.get(key)
       return prevIndex === undefined ? { key, prevExist: false } : { key, prevIndex }

@@ -71,7 +71,7 @@ export class Deadlines {
 
   /** Adds a row whose checksum has been verified. Rows may come in any order. */
   add(value: Buffer): void {
-    for (const reader = new ByteReader(value); reader.remaining > 0; ) {
+    for (const reader = new ByteReader(value); reader.remaining > 0;) {
       const path = reader.string()
       const deadline = [reader.f64(), reader.f64(), reader.f64()] as const
       if (deadline[0] > (this.#latest.get(path)?.[0] ?? 0)) this.#latest.set(path, deadline)

@@ -46,7 +46,7 @@ export function hasRecordAfter(bytes: Buffer, from: number): boolean {
 export function isTorn(bytes: Buffer, from: number, length: number): boolean {
   const to = from + length
   if (to > bytes.length) return true
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const end = Math.min(to, at - (at % SECTOR_BYTES) + SECTOR_BYTES)
     if (bytes.subarray(at, end).every((byte) => byte === 0)) return true
     at = end

@@ -83,7 +83,7 @@ export async function appendRow(location: DbLocation, key: Buffer, value: Buffer
     const length = journal.tornAt ?? (await file.stat()).size
     const bytes = encodeLogRecord(batch, length)
     await file.truncate(length)
-    for (let at = 0; at < bytes.length; )
+    for (let at = 0; at < bytes.length;)
       at += (await file.write(bytes, at, bytes.length - at, length + at)).bytesWritten
     await file.sync()
   } finally {

@@ -64,7 +64,7 @@ export function readSectors(file: Buffer, after: number): RingContents {
 
 function rowsIn(bytes: Buffer): Row[] {
   const rows: Row[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keyAt = at + ROW_HEADER_BYTES
     const valueAt = keyAt + bytes.readUInt32BE(at)
     const valueBytes = bytes.readInt32BE(at + 4)

@@ -41,7 +41,7 @@ export function readRows(block: Buffer, rows: RowBlock): void {
   let keys = rows.keys
   let previousFrom = 0
   let keyFrom = 0
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     let shared = block[at] as number
     let unshared = block[at + 1] as number
     let valueBytes = block[at + 2] as number

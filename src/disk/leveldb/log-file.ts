@@ -40,7 +40,7 @@ export function readLogFile(bytes: Buffer, from = 0): LevelLogFile {
   const records: Buffer[] = []
   let fragments: Buffer[] = []
   let begin = from
-  for (let at = from; at < bytes.length; ) {
+  for (let at = from; at < bytes.length;) {
     const fragment = fragmentAt(bytes, at)
     const isBeginning = fragments.length === 0
     if (isBeginning) begin = at
@@ -72,7 +72,7 @@ export function encodeLogRecord(record: Buffer, length: number): Buffer {
   const rest = blockEnd(length) - length
   const padding = Buffer.alloc(rest < HEADER_BYTES ? rest : 0)
   const fragments = [padding]
-  for (let at = length + padding.length, from = 0; from < record.length; ) {
+  for (let at = length + padding.length, from = 0; from < record.length;) {
     const to = Math.min(record.length, from + blockEnd(at) - at - HEADER_BYTES)
     const [whole, part] = fragments.length === 1 ? [FULL, FIRST] : [LAST, MIDDLE]
     const fragment = Buffer.concat([Buffer.alloc(HEADER_BYTES), record.subarray(from, to)])
@@ -121,7 +121,7 @@ function isTornWrite(bytes: Buffer, begin: number, at: number): boolean {
 
 /** Whether a sector at or after `from` is still all zeros, as before the write. */
 function hasZeroSector(bytes: Buffer, from: number): boolean {
-  for (let at = from; at < bytes.length; ) {
+  for (let at = from; at < bytes.length;) {
     const end = Math.min(at - (at % SECTOR_BYTES) + SECTOR_BYTES, bytes.length)
     if (bytes.subarray(at, end).every((byte) => byte === 0)) return true
     at = end

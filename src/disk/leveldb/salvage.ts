@@ -92,7 +92,7 @@ async function listedBlocks(path: string, size: number): Promise<readonly BlockR
 /** Finds blocks without an index: a block ends where its checksum matches, and the next begins there. Stops at the first damaged block. */
 function* scanBlocks(bytes: Buffer): Generator<BlockRange, void, void> {
   const end = bytes.length - FOOTER_BYTES
-  for (let from = 0; from < end; ) {
+  for (let from = 0; from < end;) {
     let sum = 0
     let typeAt = from
     do {
@@ -127,7 +127,7 @@ function readBlock(block: Buffer, put: Put): void {
 
 function salvageJournal(bytes: Buffer, put: Put): number {
   let corruptCount = 0
-  for (let from: number | undefined = 0; from !== undefined; ) {
+  for (let from: number | undefined = 0; from !== undefined;) {
     const { records, damagedAt } = readLogFile(bytes, from)
     for (const batch of records) readBatch(batch, put)
     if (damagedAt === undefined) break

@@ -40,7 +40,7 @@ export function readEntries(value: Buffer, firstIndex: Index): Entry[] {
   const view = new DataView(value.buffer, value.byteOffset, value.length)
   const entries: Entry[] = []
   let origin: MemberId | undefined
-  for (let at = 0; at < end; ) {
+  for (let at = 0; at < end;) {
     const dataEnd = at + ENTRY_HEADER_BYTES + view.getUint32(at + 2)
     const index = firstIndex + entries.length
     const kind = value[at] as EntryKind

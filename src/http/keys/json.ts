@@ -147,7 +147,7 @@ function* insertValues(text: string, values: readonly (string | undefined)[]): C
 
 /** Yields the escaped contents of a JSON string, without the quotes. */
 function* escapeInChunks(text: string): Generator<string, void, void> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     let end = at + VALUE_CHUNK_CHARS
     // Do not split a surrogate pair.
     if ((text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end += 1

@@ -57,7 +57,7 @@ export function sendListing(
 /** Renders a whole listing synchronously. Use it only for tiny listings. */
 export function listingText(request: Omit<ListingRequest, 'headers'>): string {
   const chunks = renderListing(request, captureListing(request.directory, request))
-  for (let text = ''; ; ) {
+  for (let text = ''; ;) {
     const { done, value } = chunks.next()
     text += value
     if (done === true) return text

@@ -43,7 +43,7 @@ function decodeEscapes(text: string): string | BadEscape {
   const { length } = bytes
   const words = new DataView(bytes.buffer, bytes.byteOffset, length)
   let to = 0
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     if (at + 4 <= length) {
       const word = words.getInt32(at, true)
       if ((zeroBytes(word ^ FOUR_PERCENTS) | zeroBytes(word ^ FOUR_PLUSES)) === 0) {

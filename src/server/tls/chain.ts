@@ -31,7 +31,7 @@ export function coversHost(certificate: X509Certificate, host: string): boolean 
 export function chainOf(first: X509Certificate, candidates: readonly X509Certificate[]): readonly X509Certificate[] {
   const latestFirst = candidates.toSorted((a, b) => b.validToDate.getTime() - a.validToDate.getTime())
   const chain = [first]
-  for (let last = first; !isRootCa(last); ) {
+  for (let last = first; !isRootCa(last);) {
     const issuer = latestFirst.find((one) => !isAmong(one, chain) && isSignedBy(last, one))
     if (issuer === undefined) break
     chain.push(issuer)

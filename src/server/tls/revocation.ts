@@ -159,7 +159,7 @@ function timeOf({ tag, content }: DerElement): number {
 /** Parses consecutive DER elements. @throws Error if they are truncated, or the first element's tag is not `first`. */
 function elementsOf(bytes: Buffer, first?: number): readonly [DerElement, ...DerElement[]] {
   const found: DerElement[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lengthByte = bytes.readUInt8(at + 1)
     const extraLengthBytes = lengthByte < 0x80 ? 0 : lengthByte - 0x80
     const begin = at + 2 + extraLengthBytes

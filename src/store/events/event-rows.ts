@@ -70,7 +70,7 @@ export function decodeEventRuns(header: Buffer): EventRun[] {
   const count = readCount(new ByteReader(header))
   const indexAt = (at: number): number => f64At(header, INDEXES_AT + 8 * at)
   const runs: EventRun[] = []
-  for (let from = 0; from < count; ) {
+  for (let from = 0; from < count;) {
     const first = indexAt(from)
     // Indexes ascend, so the last one reveals whether the row has gaps. Most rows have none.
     let length = indexAt(count - 1) - first === count - 1 - from ? count - from : 1

@@ -91,7 +91,7 @@ async function* rowsOf(image: StateImage, history: HistoryReader): AsyncGenerato
   yield [[STATE_METADATA_KEY, encodeStateMetadata(writer, stateMeta)]]
   if (image.unsavedEvents !== undefined)
     yield* retainedEventRows(writer, image.unsavedEvents, stateMeta.clearedTo, history, image.purges)
-  for (let from = stateMeta.clearedTo + 1; from < recentFrom; ) {
+  for (let from = stateMeta.clearedTo + 1; from < recentFrom;) {
     const events = await history.read(from)
     if ('lostUpToIndex' in events) {
       image.reportLost(events.lostUpToIndex)
@@ -120,7 +120,7 @@ async function* retainedEventRows(
   purges: readonly Purge[],
 ): AsyncGenerator<Iterable<StateRow>, void, void> {
   const end = Math.min(clearedTo + 1, unsaved[0]?.index ?? Number.POSITIVE_INFINITY)
-  for (let from = 1; from < end; ) {
+  for (let from = 1; from < end;) {
     const events = await history.read(from)
     if ('lostUpToIndex' in events) from = events.lostUpToIndex + 1
     else {

@@ -138,7 +138,7 @@ export class ExpiryHeap {
       this.#place(slot, this.#heap[parent] as HeapItem)
       slot = parent
     }
-    for (let child = this.#earliestChild(slot); slot >= from && child !== -1 && this.#isBefore(child, node); ) {
+    for (let child = this.#earliestChild(slot); slot >= from && child !== -1 && this.#isBefore(child, node);) {
       this.#place(slot, this.#heap[child] as HeapItem)
       slot = child
       child = this.#earliestChild(slot)

@@ -318,7 +318,7 @@ export class Keyspace {
 
   /** Removes at most `countMax` orphans from the expiry heap, the memory count and the checksum. */
   sweep(countMax: number): void {
-    for (let count = 0; count < countMax; ) {
+    for (let count = 0; count < countMax;) {
       const top = this.#orphaned.at(-1)
       if (top === undefined) return
       const next = top.next()

@@ -124,7 +124,7 @@ export class WatchCatchUp {
     if (this.#checkEnded(watcher) || history !== this.#source.history) return
     const { memoryFrom } = history
     assert(events.length > 0 || watcher.nextIndex >= memoryFrom, 'an event of the window is in memory or on disk')
-    for (let position = 0; position < events.length; ) {
+    for (let position = 0; position < events.length;) {
       position = await this.#schedule(() => (watcher.ended ? position : this.#deliverBatch(watcher, events, position)))
       if (watcher.ended) return
       if (position < events.length) await watcher.request.whenReady?.()

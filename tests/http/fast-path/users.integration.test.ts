@@ -70,7 +70,7 @@ test.for<Transport>(['tcp', 'tls', 'certificates'])(
     const [fast, other] = [await startWithUsers(transport), await startWithUsers(transport)]
     const [al = ''] = login('al')
     const odd = [login('al', 'no'), ['Authorization: '], ['Authorization:  '], [`${al} `], [al, ...login('root')]]
-    for (let round = 0; round < ROUNDS; ) {
+    for (let round = 0; round < ROUNDS;) {
       const cn = pick(random, ['al', 'root', 'stranger'])
       const [connection, control] = [await fast.connect(cn), await other.connect(cn)]
       // Some requests leave their connection to node:http, or end it.

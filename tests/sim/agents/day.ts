@@ -43,7 +43,7 @@ export class Day {
   }
 
   async until(holds: () => boolean, ms: number): Promise<boolean> {
-    for (const endMs = now() + ms; !holds() && now() < endMs; ) await elapse(250)
+    for (const endMs = now() + ms; !holds() && now() < endMs;) await elapse(250)
     return holds()
   }
 }

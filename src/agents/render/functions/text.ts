@@ -70,7 +70,7 @@ function afterChar(text: string, at: number): number {
 
 function split(text: string, separator: string, budget: RenderBudget): string[] {
   const parts: string[] = []
-  for (let at = 0; separator === '' ? at < text.length : at <= text.length; ) {
+  for (let at = 0; separator === '' ? at < text.length : at <= text.length;) {
     const found = separator === '' ? afterChar(text, at) : find(text, separator, at, budget)
     const end = found < 0 ? text.length : found
     budget.spend(0.5)

@@ -71,7 +71,7 @@ export function detachString(text: string): string {
 /** Applies a per-character transformation in chunks. It costs one step for each character added, and one for every four characters read. */
 export function transformChunks(text: string, budget: RenderBudget, change: (chunk: string) => string): string {
   const result = new TextBuilder(budget)
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const splitsPair = (text.codePointAt(from + CHUNK_CHARS - 1) ?? 0) > 0xffff
     const chunk = text.slice(from, from + CHUNK_CHARS + Number(splitsPair))
     const changed = detachString(change(chunk))
