@@ -62,13 +62,16 @@ export const ROLLOUT_BUGS: readonly Bug[] = [
     ),
     test: 'tests/agents/run/configuration.integration.test.ts',
   },
-  bug(
-    1,
-    'a release with other paths takes a refused value',
-    'src/rollout/coordinator.ts',
-    '!others.some(rejectedVersionOf)',
-    'others.length >= 0',
-  ),
+  {
+    ...bug(
+      1,
+      'a release with other paths takes a refused value',
+      'src/rollout/coordinator.ts',
+      '!others.some(rejectedVersionOf)',
+      'others.length >= 0',
+    ),
+    test: 'tests/rollout/coordinator.test.ts',
+  },
   bug(
     1,
     'the next turn does not wait for the roll call',
