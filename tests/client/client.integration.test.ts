@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import { encodeForm } from '../../src/client/keys/target.ts'
-import { clientOf, errorOf, shortClientOf, startOdd, startRig } from '../support/odd-server.ts'
+import { clientOf, errorOf, errorOnceReceived, shortClientOf, startOdd, startRig } from '../support/odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
 describe('keys', () => {
@@ -132,8 +132,10 @@ describe.each([
     const odd = await startOdd(() => undefined)
     const client = new MusterClient({ endpoints: [odd.url], timeoutMs: 100 })
     onTestFinished(() => client.close())
-    expect(await errorOf(client.set('/a', '1'))).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT', definite: false })
-    expect(await errorOf(client.get('/a'))).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT', definite: true })
+    const ofWrite = await errorOnceReceived(odd, (key) => client.set(key, '1'))
+    expect(ofWrite).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT', definite: false })
+    const ofRead = await errorOnceReceived(odd, (key) => client.get(key))
+    expect(ofRead).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT', definite: true })
   })
 
   test('fails with MUSTER_CLIENT_ANSWER_CUT when a listing is truncated', async () => {

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
 import type { ClientHooks, RetrySeen } from '../../src/client/options.ts'
 import { asClientError } from '../../src/client/transport/failures.ts'
-import { errorOf, errorText, eventText, startRig } from '../support/odd-server.ts'
+import { errorOf, errorOnceReceived, errorText, eventText, startRig } from '../support/odd-server.ts'
 import { secureClientOf, startSecureOdd } from '../support/secure-odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
@@ -124,8 +124,12 @@ describe('retry limits and backoff', () => {
     // Counted by the client: on a busy machine the time can be over before a server has finished its handshake.
     const tried: string[] = []
     const hooks: ClientHooks = { request: ({ endpoint }) => tried.push(endpoint) }
-    const beganMs = performance.now()
-    const error = await errorOf(secureClientOf([silent.url, other.url], { timeoutMs: 150, hooks }).get('/a'))
+    let beganMs = 0
+    const error = await errorOnceReceived(other, (key) => {
+      tried.length = 0
+      beganMs = performance.now()
+      return secureClientOf([silent.url, other.url], { timeoutMs: 150, hooks }).get(key)
+    })
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT' })
     expect(tried).toEqual([silent.url, other.url])
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(295)
@@ -184,11 +188,17 @@ describe('a connection failure', () => {
     const sockets = []
     const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
-    onTestFinished(() => void server.close())
+    onTestFinished(() => {
+      server.close()
+      for (const socket of sockets) socket.destroy()
+    })
     const client = secureClientOf([`https://127.0.0.1:${server.address().port}`], { timeoutMs: 200 })
     const error = await errorOf(client.set('/a', '1'))
-    for (const socket of sockets) socket.destroy()
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true })
+    const working = await startFailing(0, '')
+    const endpoints = [`https://127.0.0.1:${server.address().port}`, working.url]
+    await secureClientOf(endpoints, { timeoutMs: 2_000 }).set('/a', '1')
+    expect(working.asked).toEqual(['PUT /v2/keys/a'])
   })
 })
 

@@ -3,6 +3,8 @@
  *
  * Starts both, and stops them when the test ends. Contains no assertions.
  */
+
+import { randomUUID } from 'node:crypto'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { onTestFinished } from 'vitest'
@@ -11,6 +13,7 @@ import { ClusterClient } from '../../src/client/cluster-client.ts'
 import type { ClientError } from '../../src/client/errors.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { NodeHttpTransport } from '../../src/client/transport/node-http-transport.ts'
+import { eventually } from './eventually.ts'
 import { startHttp } from './http-member.ts'
 
 export interface OddServer {
@@ -90,4 +93,16 @@ export function eventText(action: string, key: string, value: string, index: num
 /** The body of an error. */
 export function errorText(errorCode: number, cause = '', index = 7): string {
   return `${JSON.stringify({ errorCode, message: 'no', cause, index })}\n`
+}
+
+/**
+ * The error of a call that `server` has received. On a busy machine a short timeout may end before there is a connection, which is another
+ * error. So the call is repeated, each time with a new key.
+ */
+export function errorOnceReceived(server, call: (key: string) => Promise<unknown>) {
+  return eventually('a request that reaches the server', async () => {
+    const key = `/${randomUUID()}`
+    const error = await errorOf(call(key))
+    return server.asked.some((line) => line.includes(key)) && error
+  })
 }

@@ -114,9 +114,9 @@ export class UndiciTransport implements Transport {
     const timeout = new AbortController()
     const progress: RequestProgress = { isStarted: false }
     using _timer = setTimeout(() => timeout.abort(this.#timeoutError(progress, timeoutMs)), timeoutMs)
-    options.signal = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
+    const either = signal === undefined ? timeout.signal : AbortSignal.any([signal, timeout.signal])
     const agent = request.isWatch === true ? this.#watchAgent : this.#requestAgent
-    return await agent.request({ ...options, opaque: progress })
+    return await agent.request({ ...options, signal: either, opaque: progress })
   }
 
   #timeoutError({ isStarted }: RequestProgress, timeoutMs: number): Error {
