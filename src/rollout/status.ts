@@ -64,7 +64,7 @@ export function statusOf(cohort: Cohort, others: readonly Cohort[] = []): Rollou
   const failure = found && { copy: found.copy, reason: found.reason }
   const reports = [...cohort.reports.values()]
   const participantStatuses = reports
-    // The last report of a crashed participant outlives it briefly, so that the coordinator learns the reason.
+    // A participant that crashes leaves a last report for a second. It must not show as an unhealthy copy beside its successor.
     .filter(({ isStale, unhealthy }) => !isStale || unhealthy === undefined)
     .map((report) => participantStatus(report, state, failure !== undefined))
     .sort(byName)

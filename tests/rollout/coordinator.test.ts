@@ -180,7 +180,11 @@ test('no participant volunteers while a killed one may hold a slot', () => {
   const slots = { 0: { ...PASSED, passed: 7 } }
   expect(needsVolunteer([cohortOf('NKK', { slots })], NEW.id, false)).toBe(false)
   expect(needsVolunteer([cohortOf('tKK', { slots: { 0: TAKEN } })], NEW.id, false)).toBe(true)
-  expect(needsVolunteer([cohortOf('ODD', { slots: { 1: PASSED, 2: TAKEN } })], NEWER.id, false)).toBe(false)
+})
+
+test('participants that were killed with their slots are no evidence against the last good version', () => {
+  expect(needsVolunteer([cohortOf('ODD')], NEWER.id, false)).toBe(true)
+  expect(needsVolunteer([cohortOf('ODD', { slots: { 1: TAKEN, 2: TAKEN } })], NEWER.id, false)).toBe(false)
 })
 
 test('a roll call waits a second for its last answer, counts for three, and covers one offer', () => {

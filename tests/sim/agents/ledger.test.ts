@@ -39,3 +39,18 @@ test.for([
   const value = JSON.stringify({ round: 9, name: 'web-1', isTaken: true, ...ofTurn })
   expect(ledger.isTrying('web-1', [{ key: '/_rollouts/web/lane/turns/1', value }])).toBe(expected)
 })
+
+test.for([
+  [true, 'has vanished with its turn', {}],
+  [false, 'still reports', { others: [{ key: '/_rollouts/web/lane/copies/1', value: '{}' }] }],
+  [false, 'has not taken its turn', { isTaken: false }],
+  [false, 'belongs to another release', { paths: ['/app/db'] }],
+  [false, 'was trying other values', { value: '/app/title@9-works' }],
+])('hasDiedWith returns %s for a participant that %s', ([expected, , given]) => {
+  const { others = [], isTaken = true, paths = ['/app'], value = BAD } = given
+  const ledger = new Ledger()
+  const state = { good: { id: 'good' }, target: { id: 'target' }, paths: ['/app'] }
+  ledger.noteState('/_rollouts/web/lane/state', state, (id) => ({ good, target })[id].join(' '))
+  const turn = { key: '/_rollouts/web/lane/turns/1', value: JSON.stringify({ isTaken }) }
+  expect(ledger.hasDiedWith(value, paths, [turn, ...others])).toBe(expected)
+})
