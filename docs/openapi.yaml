@@ -543,6 +543,15 @@ paths:
           description: Include everything below the key.
           schema:
             type: boolean
+        - name: hidden
+          in: query
+          description: "With `recursive`: a hidden name, such as `_meta`, whose keys are included. Repeat it for up to 8 names."
+          schema:
+            type: array
+            items:
+              type: string
+              pattern: ^_[^/]*$
+            maxItems: 8
         - name: waitIndex
           in: query
           description: The first index of interest. From now on by default.

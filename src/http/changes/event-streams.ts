@@ -5,6 +5,8 @@
  */
 
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
+import type { Event } from '../../store/events/event.ts'
+import { matchesRequest } from '../../store/watches/watch-catchup.ts'
 import { KeyAuthorizer } from '../access/key-authorizer.ts'
 import type { Permit } from '../access/permit.ts'
 import type { StreamAuthorizer } from '../access/stream-authorizer.ts'
@@ -74,7 +76,7 @@ export class EventStreams {
    * @throws KeyApiError before `open` is called.
    */
   start(permit: Permit, query: EventsQuery, open: (headers: BufferedResponse['headers']) => LongLivedResponse): void {
-    const { key, recursive = false, waitIndex: since = 0, heartbeatMs } = query
+    const { key, recursive = false, hidden: hiddenNames, waitIndex: since = 0, heartbeatMs } = query
     const { socket } = permit.authorizedCaller
     const authorizer = new KeyAuthorizer(permit)
     const [path = '/', ...morePaths] = new Set(key.map((each) => parseKeyPath(each, 'the query', this.#limits)))
@@ -91,7 +93,11 @@ export class EventStreams {
       flushQueue: this.#flushQueue,
     })
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }
-    const result = store.watchers.watch({ ...paths, recursive, since, stream: true, ...stream.sink })
+    const request = { ...paths, recursive, since, stream: true, ...stream.sink }
+    // A guest may watch a directory without the permission for each key in it, so a hidden key needs a check of its own.
+    const deliver = (event: Event): boolean =>
+      matchesRequest(request, event) || authorizer.may('read', event.node.key) ? request.deliver(event) : true
+    const result = store.watchers.watch(hiddenNames === undefined ? request : { ...request, hiddenNames, deliver })
     if (result.kind !== 'registered') this.#watcherLimit.release(socket)
     if (result.kind === 'cleared') {
       const cause = `the requested history has been cleared [${result.oldest}/${result.requested}]`

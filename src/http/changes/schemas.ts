@@ -5,6 +5,7 @@ import { closedObject, errorResponses, FLAG, indexedResponseOf, integer, TEXT } 
 
 /** Over a century. */
 const TTL_SECONDS_MAX = 4_000_000_000
+const HIDDEN_NAMES_MAX = 8
 
 const NOTE = { ...TEXT, maxLength: TRANSACTION_LIMITS.noteCharsMax }
 const COMPARISON_FIELDS = {
@@ -105,6 +106,7 @@ export const RENEW = {
 export interface EventsQuery {
   readonly key: readonly string[]
   readonly recursive?: boolean
+  readonly hidden?: readonly string[]
   readonly waitIndex?: number
   readonly heartbeatMs: number
 }
@@ -121,6 +123,12 @@ export const EVENTS = {
       description: `What to watch. Repeat it for up to ${STREAM_KEYS_MAX} keys.`,
     },
     recursive: { ...FLAG, description: 'Include everything below the key.' },
+    hidden: {
+      type: 'array',
+      items: { ...TEXT, pattern: '^_[^/]*$', $comment: 'must be one name that begins with "_"' },
+      maxItems: HIDDEN_NAMES_MAX,
+      description: `With \`recursive\`: a hidden name, such as \`_meta\`, whose keys are included. Repeat it for up to ${HIDDEN_NAMES_MAX} names.`,
+    },
     waitIndex: { ...integer(0), description: 'The first index of interest. From now on by default.' },
     heartbeatMs: { ...integer(100, 60_000), default: 5_000, description: 'A quiet stream sends a line this often.' },
   }),

@@ -70,12 +70,22 @@ function removesDirectory(event: Event): boolean {
 /**
  * Whether a watch on `path` that starts at a past index sees `event`. Unlike in etcd, hidden keys stay hidden here too, and a removed
  * directory matches its descendants by whole path segments.
+ *
+ * @param hiddenNames Hidden names that do not hide a key.
  */
-export function matchesPastEvent(path: string, recursive: boolean, event: Event): boolean {
+export function matchesPastEvent(
+  path: string,
+  recursive: boolean,
+  event: Event,
+  hiddenNames?: readonly string[],
+): boolean {
   const key = event.node.key
   if (key === path) return true
-  if (recursive && isBelow(path, key)) return !isHiddenBelow(path, key)
-  return removesDirectory(event) && isBelow(key, path)
+  if (!recursive || !isBelow(path, key)) return removesDirectory(event) && isBelow(key, path)
+  if (!isHiddenBelow(path, key)) return true
+  if (hiddenNames === undefined) return false
+  const names = key.slice(path.length).split('/')
+  return names.every((name) => !name.startsWith('_') || hiddenNames.includes(name))
 }
 
 /** Rough memory of an event in bytes, for the bounds of the history in memory. */

@@ -38,11 +38,13 @@ interface EventSequence {
   at(position: number): Event | undefined
 }
 
+type WatchedKeys = Pick<WatchRequest, 'path' | 'morePaths' | 'recursive' | 'hiddenNames'>
+
 /** Whether a past event matches the watch request. */
-export function matchesRequest({ path, morePaths, recursive }: WatchRequest, event: Event): boolean {
+export function matchesRequest({ path, morePaths, recursive, hiddenNames }: WatchedKeys, event: Event): boolean {
   return (
-    matchesPastEvent(path, recursive, event) ||
-    morePaths?.some((more) => matchesPastEvent(more, recursive, event)) === true
+    matchesPastEvent(path, recursive, event, hiddenNames) ||
+    morePaths?.some((more) => matchesPastEvent(more, recursive, event, hiddenNames)) === true
   )
 }
 

@@ -100,6 +100,7 @@ export class WatchHub {
     let length = 0
     for (;;) {
       if (trieNode.recursive !== undefined && lastHidden < length) this.#deliverAll(trieNode.recursive, event)
+      else if (trieNode.withHiddenNames !== undefined) this.#deliverHidden(trieNode.withHiddenNames, event)
       const slash = key.indexOf('/', length + 1)
       const end = slash === -1 ? key.length : slash
       const next = trieNode.children?.get(key.slice(length + 1, end))
@@ -193,7 +194,12 @@ export class WatchHub {
     }
   }
 
-  #deliverAll(watchers: Set<LiveWatcher>, event: Event): void {
+  #deliverHidden(watchers: Set<LiveWatcher>, event: Event): void {
+    const matching = [...watchers].filter(({ request }) => matchesRequest(request, event))
+    this.#deliverAll(matching, event)
+  }
+
+  #deliverAll(watchers: Iterable<LiveWatcher>, event: Event): void {
     for (const watcher of watchers) {
       if (this.#deliver(watcher, event)) continue
       this.#detach(watcher)
@@ -246,6 +252,10 @@ export class WatchHub {
     if (watcher.request.recursive) {
       trieNode.recursive ??= new Set()
       trieNode.recursive.add(watcher)
+      if (watcher.request.hiddenNames !== undefined) {
+        trieNode.withHiddenNames ??= new Set()
+        trieNode.withHiddenNames.add(watcher)
+      }
     } else {
       trieNode.exact ??= new Set()
       trieNode.exact.add(watcher)
@@ -262,6 +272,8 @@ export class WatchHub {
     let trieNode = leaf
     const set = watcher.request.recursive ? trieNode.recursive : trieNode.exact
     set?.delete(watcher)
+    trieNode.withHiddenNames?.delete(watcher)
+    if (trieNode.withHiddenNames?.size === 0) trieNode.withHiddenNames = undefined
     if (set?.size === 0) {
       if (watcher.request.recursive) trieNode.recursive = undefined
       else trieNode.exact = undefined
@@ -276,7 +288,7 @@ export class WatchHub {
 }
 
 function makeTrieNode(parent: WatchTrieNode | undefined, name: string): WatchTrieNode {
-  return { parent, name, children: undefined, exact: undefined, recursive: undefined }
+  return { parent, name, children: undefined, exact: undefined, recursive: undefined, withHiddenNames: undefined }
 }
 
 function isUnused(trieNode: WatchTrieNode): boolean {

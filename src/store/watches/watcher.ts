@@ -23,6 +23,8 @@ export interface WatchRequest {
   /** Further paths. An event that concerns several of them comes once. */
   readonly morePaths?: readonly string[]
   readonly recursive: boolean
+  /** Hidden names, such as `_meta`, that do not hide a key from this watch. It must be recursive. */
+  readonly hiddenNames?: readonly string[] | undefined
   /** If false, the watcher receives one event and then ends, without a call of `onClosed`. */
   readonly stream: boolean
   /** `waitIndex`: events with this store index or a later one. 0: what happens from now on. */
@@ -69,6 +71,8 @@ export interface WatchTrieNode {
   exact: Set<LiveWatcher> | undefined
   /** The watchers of this path and of all keys below it. */
   recursive: Set<LiveWatcher> | undefined
+  /** The recursive watchers that have `hiddenNames`, so that an event on a hidden key need not visit all others. */
+  withHiddenNames: Set<LiveWatcher> | undefined
 }
 
 /** A watcher as hub and catch-up see it. */

@@ -125,3 +125,28 @@ test('a watch uses one request for many events, or one request per event with st
     expect([requests, new Set(seen)]).toEqual([expected, new Set(['action,node'])])
   }
 })
+
+test('includes the keys of the hidden names that are asked for, past and live, and no other hidden keys', async () => {
+  const { client, url } = await startChanges()
+  const keys = [
+    '/s/a/_meta/1',
+    '/s/a/_other/1',
+    '/s/_other/_meta/1',
+    '/s/a/_meta/_1',
+    '/t/_meta/1',
+    '/s/a/b/_drain/1',
+    '/s/a/1',
+  ]
+  const write = () => client.txn({ changes: sets(Object.fromEntries(keys.map((key) => [key, 'x']))) })
+  await write()
+  const asked = await linesAt(url, 'key=/s&recursive=true&hidden=_meta&hidden=_drain&waitIndex=1')
+  const plain = await linesAt(url, 'key=/s&recursive=true&waitIndex=1')
+  for (const step of [() => {}, write]) {
+    await step()
+    const keysOf = async ({ untilEvents }) => (await untilEvents()).events.map(({ node }) => node.key)
+    expect(await keysOf(asked)).toEqual(['/s/a/_meta/1', '/s/a/b/_drain/1', '/s/a/1'])
+    expect(await keysOf(plain)).toEqual(['/s/a/1'])
+  }
+  for (const query of ['hidden=meta', 'hidden=_a/_b', 'hidden=_a&'.repeat(9)])
+    expect((await fetch(`${url}/muster/v1/events?${query}`)).status, query).toBe(400)
+})

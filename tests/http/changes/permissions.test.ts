@@ -61,3 +61,21 @@ test('a stream ends with 401 when its permission is revoked', async () => {
   expect(await watching).toMatchObject({ status: 401 })
   expect(seen).toEqual(['open'])
 })
+
+test('a stream that asks for hidden names omits the hidden keys that a guest may not read', async () => {
+  const member = await startWithUsersOn([])
+  const root = member.as('root:r')
+  const body = { role: 'guest', permissions: { kv: { read: ['/s', '/s/open/*'], write: [] } } }
+  await root.request('PUT', '/v2/auth/roles/guest', { body })
+  const write = (last: string) => root.txn({ changes: sets({ '/s/shut/_meta/1': 'hush', '/s/open/_meta/1': last }) })
+  await write('past')
+  const response = await fetch(`${member.url}/muster/v1/events?key=/s&recursive=true&hidden=_meta&waitIndex=1`)
+  let text = ''
+  for await (const part of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+    text += part
+    if (text.includes('"live"')) break
+    if (part.includes('"past"')) await write('live')
+  }
+  expect(text).toContain('"live"')
+  expect(text).not.toContain('shut')
+})
