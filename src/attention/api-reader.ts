@@ -103,6 +103,11 @@ export class ApiReader implements HistorySource {
   }
 }
 
+/** Describes a check that failed with any error. Clients write the records that checks read, and a malformed one must not break a report. */
+export function uncheckedText(subject: string, error: unknown): string {
+  return `${subject} (${error instanceof ReadError ? error.message : 'the answer was not understood'})`
+}
+
 export function keysTarget(path: string): string {
   return `/v2/keys${path.split('/').map(encodeURIComponent).join('/')}`
 }

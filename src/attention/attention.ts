@@ -1,6 +1,6 @@
 /** Builds the list of problems that need attention, beyond the members' own alarms, for `muster status` and the console. */
 
-import { ApiReader, type HttpGet, ReadError, TIMEOUT_MS } from './api-reader.ts'
+import { ApiReader, type HttpGet, TIMEOUT_MS, uncheckedText } from './api-reader.ts'
 import { checkCluster } from './cluster.ts'
 import type { AttentionItem, AttentionTopic, CheckFinding } from './item.ts'
 import { checkRollouts } from './rollouts.ts'
@@ -52,17 +52,21 @@ async function runCheck({ topic, subject, find }: AttentionCheck, api: ApiReader
   try {
     for await (const finding of find(api)) {
       if ('unchecked' in finding) unchecked.push(finding.unchecked)
-      else items.push(finding)
+      else items.push(publicFieldsOf(finding))
     }
   } catch (error) {
-    // Catch any error: clients write the records that checks read, and a malformed record must not break the status report of the members.
-    unchecked.push(`${subject} (${error instanceof ReadError ? error.message : 'the answer was not understood'})`)
+    unchecked.push(uncheckedText(subject, error))
   }
   return {
     items: items.sort(bySeverity).slice(0, ITEMS_MAX),
     omitted: Math.max(0, items.length - ITEMS_MAX),
     unchecked: unchecked.map((text) => ({ topic, text })),
   }
+}
+
+/** The fields that `muster status --json` documents. */
+function publicFieldsOf({ topic, name, severity, text, steps }: AttentionItem): AttentionItem {
+  return { topic, name, severity, text, steps }
 }
 
 function bySeverity(one: AttentionItem, other: AttentionItem): number {

@@ -17,8 +17,14 @@ export interface AttentionItem {
   readonly steps: readonly SuggestedStep[]
 }
 
+/** An item about a service or a rollout group. */
+export interface LabelledItem extends AttentionItem {
+  /** The state in a few words, such as "may be down", for a tag beside the name. */
+  readonly label: string
+}
+
 /** A check yields either an item or a description of something that it could not check. */
-export type CheckFinding = AttentionItem | { readonly unchecked: string }
+export type CheckFinding<Item = AttentionItem> = Item | { readonly unchecked: string }
 
 export const MINUTE_MS = 60_000
 export const HOUR_MS = 60 * MINUTE_MS

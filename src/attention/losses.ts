@@ -42,14 +42,38 @@ export async function readAddressChanges(api: ApiReader): Promise<ReadonlyMap<st
 /** Record changes, newest first. Records are hidden keys, so each service needs a separate search. */
 export async function readRecordChanges(api: ApiReader, service: string): Promise<readonly InstanceChange[]> {
   const { events } = await api.history(metaDirectory(SERVICES_DIR, service), { limit: EVENTS_MAX.records })
-  return events.flatMap((event): InstanceChange | [] => {
-    const change = { ...changeOf(event), service }
-    const record = parseRecord(service, change.id, event.node.value ?? event.prevNode?.value ?? '')
-    if (change.id.endsWith(UNCONFIRMED_SUFFIX)) return []
-    if (!isCrashed(record) || change.kind === 'deleted') return change
-    // A crash record is expected to expire, so its expiry does not count as a second loss.
-    return change.kind === 'expired' ? [] : { ...change, kind: 'crashed', reason: record?.reason }
-  })
+  return events.flatMap((event) => recordChangeOf(service, event) ?? [])
+}
+
+function recordChangeOf(service: string, event: ChangeJson): InstanceChange | undefined {
+  const change = { ...changeOf(event), service }
+  const record = parseRecord(service, change.id, event.node.value ?? event.prevNode?.value ?? '')
+  if (change.id.endsWith(UNCONFIRMED_SUFFIX)) return undefined
+  if (!isCrashed(record) || change.kind === 'deleted') return change
+  // A crash record is expected to expire, so its expiry does not count as a second loss.
+  return change.kind === 'expired' ? undefined : { ...change, kind: 'crashed', reason: record?.reason }
+}
+
+/** Collects one service's changes from a stream of events, for a reader that follows the store instead of searching its history. */
+export class ServiceChanges {
+  /** Newest first. Of the earlier changes it keeps only the losses that were not recovered, because no others can make an item. */
+  addresses: readonly InstanceChange[] = []
+  /** Newest first. */
+  records: readonly InstanceChange[] = []
+  /** When an address was last removed, or 0. */
+  lastRemovalMs = 0
+
+  addAddressEvent(event: ChangeJson): void {
+    const change = changeOf(event)
+    if (change.kind !== 'written') this.lastRemovalMs = change.atMs || 0
+    const losses = this.addresses.filter((earlier) => isLoss(earlier) && earlier.id !== change.id)
+    this.addresses = [change, ...losses].slice(0, EVENTS_MAX.addresses)
+  }
+
+  addRecordEvent(service: string, event: ChangeJson): void {
+    const change = recordChangeOf(service, event)
+    if (change !== undefined) this.records = [change, ...this.records].slice(0, EVENTS_MAX.records)
+  }
 }
 
 export function isLoss({ kind }: InstanceChange): boolean {
@@ -64,11 +88,11 @@ export function unrecoveredLosses(changes: readonly InstanceChange[]): readonly 
 }
 
 /** Searches the history for one candidate at a time, within the limits. @param noun What a candidate is. */
-export async function* searchEach<Candidate>(
+export async function* searchEach<Candidate, Item extends AttentionItem>(
   candidates: readonly Candidate[],
   noun: string,
-  search: (candidate: Candidate) => Promise<AttentionItem | undefined>,
-): AsyncGenerator<CheckFinding> {
+  search: (candidate: Candidate) => Promise<Item | undefined>,
+): AsyncGenerator<CheckFinding<Item>> {
   const endMs = performance.now() + SEARCH_MS_MAX
   for (const [searchedCount, candidate] of candidates.entries()) {
     if (searchedCount === SEARCHES_MAX || performance.now() > endMs) {

@@ -3,8 +3,9 @@
  * are failing.
  */
 import { metaDirectory, serviceDirectory } from '../catalog/layouts/services.ts'
+import { isRoutable, type ServiceInstance } from '../catalog/record.ts'
 import { type ApiReader, ReadError } from './api-reader.ts'
-import { type AttentionItem, type CheckFinding, HOUR_MS, pluralize, suggestStep } from './item.ts'
+import { type CheckFinding, HOUR_MS, type LabelledItem, pluralize, suggestStep } from './item.ts'
 import {
   CRASH_LOOP_MIN,
   type InstanceChange,
@@ -13,6 +14,7 @@ import {
   readAddressChanges,
   readRecordChanges,
   SERVICES_DIR,
+  type ServiceChanges,
   searchEach,
   unrecoveredLosses,
 } from './losses.ts'
@@ -20,13 +22,18 @@ import {
 /** The list of health checks is not requested if the counts show that it has more entries than this. */
 const CHECKS_MAX = 5000
 
-interface ServiceCounts {
+export interface ServiceCounts {
   readonly name: string
   readonly serving: number
   readonly critical: number
   readonly draining: number
   /** Other services are nested in this service's directory, as `shop/db` is in `shop`. */
   readonly hasNestedServices: boolean
+}
+
+export interface KnownService extends Pick<ServiceCounts, 'name' | 'hasNestedServices'> {
+  readonly instances: readonly ServiceInstance[]
+  readonly changes: ServiceChanges
 }
 
 /** The fields of a Consul health check that are used here. */
@@ -40,11 +47,9 @@ export async function* checkServices(api: ApiReader): AsyncGenerator<CheckFindin
     yield { unchecked: "which services have stopped renewing (the members' logs name them)" }
   const remainingServices: ServiceCounts[] = []
   for (const service of services) {
-    const { name, serving, critical, draining } = service
-    const unconfirmed = unconfirmedChecks?.get(name)?.length ?? 0
-    if (unconfirmed > 0) yield unconfirmedItem(name, unconfirmed)
-    else if (critical > 0 || (serving === 0 && draining > 0)) yield failingItem(service, reasons.get(name))
-    else remainingServices.push(service)
+    const item = currentItem(service, unconfirmedChecks?.get(service.name)?.length ?? 0, reasons.get(service.name))
+    if (item === undefined) remainingServices.push(service)
+    else yield item
   }
   try {
     yield* checkLosses(api, remainingServices)
@@ -52,6 +57,38 @@ export async function* checkServices(api: ApiReader): AsyncGenerator<CheckFindin
     if (!(error instanceof ReadError)) throw error
     yield { unchecked: `past crashes and expiries (${error.message})` }
   }
+}
+
+/** What `checkServices` finds for one service, for a caller that has its instances and changes already. It reads nothing. */
+export function judgeService(
+  { name, instances, hasNestedServices, changes }: KnownService,
+  nowMs: number,
+): LabelledItem | undefined {
+  const failed = instances.filter(({ status }) => status === 'critical')
+  const serving = instances.filter(isRoutable).length
+  const draining = instances.length - serving - failed.length
+  const service = { name, serving, critical: failed.length, draining, hasNestedServices }
+  const example = failed.findLast(({ reason }) => reason !== undefined)
+  const unconfirmed = instances.filter((instance) => instance.unconfirmed).length
+  const item = currentItem(service, unconfirmed, example && `${example.id}: ${example.reason}`)
+  if (item !== undefined || !mayHaveLosses({ serving, lastRemovalMs: changes.lastRemovalMs }, nowMs)) return item
+  return lossItem(service, changes.addresses, nowMs) ?? lossItem(service, changes.records, nowMs)
+}
+
+/** The item that the present instances call for, whatever the history says. */
+function currentItem(
+  service: ServiceCounts,
+  unconfirmed: number,
+  reason: string | undefined,
+): LabelledItem | undefined {
+  const { name, serving, critical, draining } = service
+  if (unconfirmed > 0) return unconfirmedItem(name, unconfirmed)
+  return critical > 0 || (serving === 0 && draining > 0) ? failingItem(service, reason) : undefined
+}
+
+/** Whether a service's history is worth a search. A crash or an expiry removes an address, unless there was none. */
+export function mayHaveLosses(service: Readonly<Record<'serving' | 'lastRemovalMs', number>>, nowMs: number): boolean {
+  return service.serving === 0 || nowMs - service.lastRemovalMs < HOUR_MS
 }
 
 export async function readServiceCounts(api: ApiReader): Promise<readonly ServiceCounts[]> {
@@ -109,16 +146,16 @@ async function readUnconfirmed(
   return unconfirmedChecks && Map.groupBy(unconfirmedChecks, ({ ServiceName }) => ServiceName)
 }
 
-function unconfirmedItem(name: string, count: number): AttentionItem {
+function unconfirmedItem(name: string, count: number): LabelledItem {
   const text = `Service ${name} may be down: ${pluralize(count, 'instance')} stopped renewing, and members keep ${count === 1 ? 'it' : 'them'} listed`
   const steps = [
     suggestStep('See which, and check their agents', 'discover', name, '--all'),
     suggestStep('If they are dead', 'expire', name),
   ]
-  return { topic: 'service', name, severity: 'critical', text, steps }
+  return { topic: 'service', name, label: 'may be down', severity: 'critical', text, steps }
 }
 
-function failingItem({ name, serving, critical, draining }: ServiceCounts, reason: string | undefined): AttentionItem {
+function failingItem({ name, serving, critical, draining }: ServiceCounts, reason: string | undefined): LabelledItem {
   const steps = [suggestStep('See which fail, and read their logs', 'discover', name, '--all')]
   const item = { topic: 'service', name, severity: serving === 0 ? 'critical' : 'warning', steps } as const
   if (critical === 0) {
@@ -127,11 +164,17 @@ function failingItem({ name, serving, critical, draining }: ServiceCounts, reaso
       draining === 1
         ? suggestStep('Put it back', 'undrain', name)
         : suggestStep('Choose one for muster undrain', 'discover', name, '--all')
-    return { ...item, steps: [next], text: `Service ${name} gets no traffic: every instance is drained` }
+    return {
+      ...item,
+      steps: [next],
+      label: 'drained',
+      text: `Service ${name} gets no traffic: every instance is drained`,
+    }
   }
   const criticalSummary = `${critical} of ${pluralize(serving + critical + draining, 'instance')} ${critical === 1 ? 'is' : 'are'} critical`
-  const text = `Service ${name} is ${serving === 0 ? 'down' : 'degraded'}: ${criticalSummary}`
-  return { ...item, text: reason === undefined ? text : `${text}. ${reason}` }
+  const label = serving === 0 ? 'down' : 'degraded'
+  const text = `Service ${name} is ${label}: ${criticalSummary}`
+  return { ...item, label, text: reason === undefined ? text : `${text}. ${reason}` }
 }
 
 async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]): AsyncGenerator<CheckFinding> {
@@ -146,7 +189,7 @@ async function* checkLosses(api: ApiReader, services: readonly ServiceCounts[]):
       const rank = nowMs - lastRemovalMs >= HOUR_MS ? 2 : Math.sign(service.serving)
       return { ...service, changes, lastRemovalMs, rank }
     })
-    .filter(({ serving, lastRemovalMs }) => serving === 0 || nowMs - lastRemovalMs < HOUR_MS)
+    .filter((service) => mayHaveLosses(service, nowMs))
     .sort((one, other) => one.rank - other.rank || other.lastRemovalMs - one.lastRemovalMs)
   const undecided: ServiceCounts[] = []
   for (const candidate of candidates) {
@@ -164,7 +207,7 @@ function lossItem(
   { name, serving, hasNestedServices }: ServiceCounts,
   changes: readonly InstanceChange[],
   nowMs: number,
-): AttentionItem | undefined {
+): LabelledItem | undefined {
   if (serving === 0) {
     const [last] = changes
     if (last === undefined || !isLoss(last)) return undefined
@@ -177,17 +220,17 @@ function lossItem(
       ),
     ]
     const text = `Service ${name} is down: no instance is left. ${lossText(last, nowMs)}`
-    return { topic: 'service', name, severity: 'critical', text, steps }
+    return { topic: 'service', name, label: 'down', severity: 'critical', text, steps }
   }
-  const warning = (what: string, last: InstanceChange): AttentionItem => {
+  const warning = (label: string, what: string, last: InstanceChange): LabelledItem => {
     const text = `Service ${name} ${what} in the last hour. ${lossText(last, nowMs)}`
     const steps = [suggestStep("Read that instance's log, and see what runs now", 'discover', name, '--all')]
-    return { topic: 'service', name, severity: 'warning', text, steps }
+    return { topic: 'service', name, label, severity: 'warning', text, steps }
   }
   const recent = changes.filter(({ atMs }) => nowMs - atMs < HOUR_MS)
   const crashes = recent.filter(({ kind }) => kind === 'crashed')
   if (crashes[0] && crashes.length >= CRASH_LOOP_MIN)
-    return warning(`has crashed at least ${crashes.length} times`, crashes[0])
+    return warning('crash loop', `has crashed at least ${crashes.length} times`, crashes[0])
   const lost = unrecoveredLosses(recent)
-  return lost[0] && warning(`has lost ${pluralize(lost.length, 'instance')}`, lost[0])
+  return lost[0] && warning(`${lost.length} lost`, `has lost ${pluralize(lost.length, 'instance')}`, lost[0])
 }

@@ -5,7 +5,7 @@ import { serviceDirectory } from '../catalog/layouts/services.ts'
 import { unlessDenied } from '../client/keys/past-events.ts'
 import { type Cohort, groupOf, ROLLOUTS_DIR } from '../rollout/records.ts'
 import type { ApiReader } from './api-reader.ts'
-import { type AttentionItem, type CheckFinding, HOUR_MS, suggestStep } from './item.ts'
+import { type CheckFinding, HOUR_MS, type LabelledItem, suggestStep } from './item.ts'
 import { CRASH_LOOP_MIN, lossText, SERVICES_DIR, searchEach } from './losses.ts'
 import { type CopyChange, lastLoss, readCopyChanges, unreplacedLosses } from './lost-copies.ts'
 
@@ -14,7 +14,7 @@ export async function* checkWorkers(
   api: ApiReader,
   directory: string,
   cohorts: readonly Cohort[],
-): AsyncGenerator<CheckFinding> {
+): AsyncGenerator<CheckFinding<LabelledItem>> {
   // The state expires a week after the last copy, and then the group counts as retired.
   const groups = Map.groupBy(
     cohorts.filter(({ state }) => state !== undefined),
@@ -37,7 +37,7 @@ function workerItem(
   isEmpty: boolean,
   changes: readonly CopyChange[],
   nowMs: number,
-): AttentionItem | undefined {
+): LabelledItem | undefined {
   if (isEmpty) {
     const last = lastLoss(changes)
     const steps = [
@@ -45,19 +45,24 @@ function workerItem(
       suggestStep('If it is retired', 'rm --recursive', `${ROLLOUTS_DIR}/${group}`),
     ]
     const text = last && `Worker ${group} is down: no copy is left. ${lossText(last, nowMs)}`
-    return text === undefined ? undefined : { topic: 'rollout', name: group, severity: 'critical', text, steps }
+    return text === undefined
+      ? undefined
+      : { topic: 'rollout', name: group, label: 'down', severity: 'critical', text, steps }
   }
-  const warning = (what: string, last: CopyChange): AttentionItem => {
+  const warning = (label: string, what: string, last: CopyChange): LabelledItem => {
     const text = `Worker ${group} ${what} in the last hour. ${lossText(last, nowMs)}`
     const steps = [suggestStep("Read that copy's log, and see what runs now", 'rollout status', group)]
-    return { topic: 'rollout', name: group, severity: 'warning', text, steps }
+    return { topic: 'rollout', name: group, label, severity: 'warning', text, steps }
   }
   const isRecent = ({ atMs }: CopyChange): boolean => nowMs - atMs < HOUR_MS
   const crashes = changes.filter((change) => change.kind === 'crashed' && isRecent(change))
   if (crashes[0] && crashes.length >= CRASH_LOOP_MIN)
-    return warning(`has crashed at least ${crashes.length} times`, crashes[0])
+    return warning('crash loop', `has crashed at least ${crashes.length} times`, crashes[0])
   const lost = unreplacedLosses(changes).filter(isRecent)
-  return lost[0] && warning(`has lost ${lost.length === 1 ? '1 copy' : `${lost.length} copies`}`, lost[0])
+  return (
+    lost[0] &&
+    warning(`${lost.length} lost`, `has lost ${lost.length === 1 ? '1 copy' : `${lost.length} copies`}`, lost[0])
+  )
 }
 
 /** A dead service that the operator has removed must not come back as a worker. Its group has a dot for each slash of its name. */

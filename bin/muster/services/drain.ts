@@ -9,7 +9,7 @@ import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { isCrashed } from '../../../src/catalog/crash.ts'
 import { discover } from '../../../src/catalog/discover.ts'
-import { drainDirectory, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
+import { drainDirectory, drainRefusal, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
 import { instancesIn, resolveLookup, type ServiceLookup } from '../../../src/catalog/instance-list.ts'
 import { instanceId } from '../../../src/catalog/names.ts'
 import { readService, readValues } from '../../../src/catalog/read-services.ts'
@@ -93,9 +93,10 @@ async function drain(run: DrainContext, given: string | undefined): Promise<void
   const { client, name, instances, directory, flags } = run
   const { reason = '' } = flags
   if (reason.length > REASON_CHARS_MAX) throw new Error(`--reason has more than ${REASON_CHARS_MAX} characters`)
-  const { id, ttl } = findInstance(instances, name, given)
-  // Only muster's agents write a TTL into the record.
-  if (ttl === 0) throw new Error(`no agent of muster announces "${id}", so nobody would follow a drain`)
+  const found = findInstance(instances, name, given)
+  const { id } = found
+  const refusal = drainRefusal(id, found)
+  if (refusal !== undefined) throw new Error(refusal)
   await client.set(`${directory}/${instanceId(id, { asWritten: true })}`, reason)
   const isDone = (instance: ServiceInstance | undefined): boolean =>
     instance === undefined || (instance.status === 'draining' && (instance.reason ?? '') === reason)
