@@ -62,6 +62,8 @@ test('lists a crashed service, a stopped rollout and an expiring token, and the 
   await expectToFit(page, 'attention')
   await page.getByRole('link', { name: 'Open the service' }).first().click()
   await part('Instances').getByText('status 7').waitFor()
+  await part('Configuration').getByText('You need a login that may read /_rollouts/mail/.').waitFor()
+  await page.getByRole('button', { name: 'Show or add settings at the default path' }).click()
   await part('Configuration').getByText('You need a login that may read /config/mail.').waitFor()
   await goTo(page, 'Services')
   await page.getByRole('link', { name: 'Open prod/shop' }).click()

@@ -37,8 +37,6 @@ test.for(['#/keys/services/a-mark', '#/services', '#/live'])(
     }
     await writer.set('/services/a-mark/afterwards', '10.0.0.2:80')
     await shown('afterwards').waitFor()
-    // The page of services follows the records of its first service too, and may begin that late.
-    const lateStart = address === '#/services' && streams[0]?.endsWith('_meta&recursive=true&waitIndex=0')
-    expect(streams.slice(lateStart ? 1 : 0)).toEqual([])
+    expect(streams).toEqual([])
   },
 )

@@ -27,7 +27,7 @@ test('the command suggested on the empty page registers a service, which can be 
 
   await page.getByLabel('Reason').fill('new kernel')
   await page.getByRole('button', { name: 'Drain', exact: true }).click()
-  await page.getByText('none passing').first().waitFor()
+  await line(page, /web.*drained.*1 draining/).waitFor()
   await line(page, /draining.*web.*new kernel/).waitFor()
   await page.getByRole('button', { name: 'Put back into service' }).click()
   await line(page, /passing.*web.*8080/).waitFor()

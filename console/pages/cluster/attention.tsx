@@ -11,10 +11,10 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import { fetchWithoutPrompt } from '../../api/http.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, hrefOf, loginVersion } from '../../state.ts'
+import { cluster, hrefOf, loginVersion, page } from '../../state.ts'
 
 /** Polls less often in a large system, where the reads take longer. */
-const pauseMs = (tookMs: number): number => Math.max(5_000, 20 * tookMs)
+export const attentionPauseMs = (tookMs: number): number => Math.min(Math.max(5_000, 20 * tookMs), 30_000)
 
 export function AttentionList({ areMembersHealthy }: { readonly areMembersHealthy: boolean }) {
   const attention = useSignal<AttentionReport | undefined>(undefined)
@@ -27,7 +27,7 @@ export function AttentionList({ areMembersHealthy }: { readonly areMembersHealth
       )
       if (!abortController.signal.aborted) attention.value = found
     }
-    void pollWhileVisible(abortController.signal, poll, pauseMs)
+    void pollWhileVisible(abortController.signal, poll, attentionPauseMs)
     return () => abortController.abort()
   }, [currentCluster, loginVersion.value, areMembersHealthy])
   const { items = [], omitted = 0, unchecked = [] } = attention.value ?? {}
@@ -46,7 +46,7 @@ export function AttentionList({ areMembersHealthy }: { readonly areMembersHealth
   )
 }
 
-function AttentionEntry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
+export function AttentionEntry({ item: { topic, name, severity, text, steps } }: { readonly item: AttentionItem }) {
   const tone = severity === 'critical' ? 'bad' : 'warn'
   return (
     <article class={`notice ${tone}`}>
@@ -54,7 +54,7 @@ function AttentionEntry({ item: { topic, name, severity, text, steps } }: { read
         <span class={`tag health ${tone}`}>{severity}</span> {printable(text)}
       </p>
       <ul>
-        {topic === 'service' && (
+        {topic === 'service' && page.value !== 'service' && (
           <li>
             <a href={hrefOf('service', name.split('/'))}>Open the service</a>
           </li>

@@ -1,39 +1,40 @@
 /** The detail panel of a service instance, with the fields of its record and the drain controls. */
 
-import { drainDirectory } from '../../../src/catalog/drain.ts'
 import { formatDateTime, formatDuration, formatInteger } from '../../format.ts'
-import { mayWrite } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
+import { segmentsOf } from '../keys/paths.ts'
 import { SidePanel } from '../live/side-panel.tsx'
 import { DrainControls } from './drain.tsx'
 import type { InstanceView } from './registry.ts'
+import type { RegistrySync } from './registry-sync.ts'
 
 export interface InstanceDetailProps {
-  /** The path segments of the directory that holds the services. */
-  readonly directory: readonly string[]
-  readonly instance: InstanceView
-  /** False if the instance has been deregistered since it was selected. */
-  readonly isRegistered: boolean
+  readonly sync: RegistrySync
+  /** The instance when it was selected. */
+  readonly selected: InstanceView
+  /** Undefined if the instance has been deregistered since. */
+  readonly current: InstanceView | undefined
   readonly onClose: () => void
 }
 
-export function InstanceDetail({ directory, instance, isRegistered, onClose }: InstanceDetailProps) {
+export function InstanceDetail({ sync, selected, current, onClose }: InstanceDetailProps) {
+  const instance = current ?? selected
   const { name, id, address, status, since, tags, attrs, weight, priority, proto, ttl, agent, text } = instance
-  const service = [...directory, ...name.split('/')]
+  const service = segmentsOf(`${sync.directory}/${name}`)
   return (
     <SidePanel title={id} onClose={onClose}>
-      {!isRegistered && <p class="tag bad">no longer registered</p>}
+      {current === undefined && <p class="tag bad">no longer registered</p>}
       <dl>
         <dt>Service</dt>
         <dd>{name}</dd>
         <dt>Address</dt>
         <dd>
-          <code>{address}</code>
+          <code>{address || 'none'}</code>
           {proto === 'udp' && ' (UDP)'}
         </dd>
         <dt>Status</dt>
         <dd>
-          <StatusTag status={status} />
+          <StatusTag state={instance.state} />
           {since !== '' && ` since ${formatDateTime(since)}`}
         </dd>
         {instance.check !== undefined && (
@@ -85,11 +86,10 @@ export function InstanceDetail({ directory, instance, isRegistered, onClose }: I
           </>
         )}
       </dl>
-      {/* Only muster's agents write a TTL into the record. */}
-      {ttl > 0 && mayWrite(`${drainDirectory(`/${directory.join('/')}`, instance.name)}/${instance.id}`) && (
-        <DrainControls prefix={`/${directory.join('/')}`} instance={instance} />
+      <DrainControls sync={sync} selected={selected} current={current} />
+      {!instance.hasRecord && address !== '' && (
+        <p class="quiet">This instance has only an address. No health check reports on it.</p>
       )}
-      {!instance.hasRecord && <p class="quiet">This instance has only an address. No health check reports on it.</p>}
       <p class="links">
         <a href={hrefOf('keys', [...service, ...(status === 'passing' || status === 'warning' ? [id] : [])])}>Keys</a>
         <a href={hrefOf('live', service)}>Events</a>
@@ -98,12 +98,12 @@ export function InstanceDetail({ directory, instance, isRegistered, onClose }: I
   )
 }
 
-const COLOURS = { passing: 'good', warning: 'warn', critical: 'bad', draining: '' } as const
+const COLOURS = { passing: 'good', warning: 'warn', unconfirmed: 'warn', critical: 'bad', draining: '' } as const
 
-export function StatusTag({ status, count }: Pick<InstanceView, 'status'> & { readonly count?: number }) {
+export function StatusTag({ state, count }: Pick<InstanceView, 'state'> & { readonly count?: number }) {
   return (
-    <span class={`tag health ${COLOURS[status]}`}>
-      {count === undefined ? status : `${formatInteger(count)} ${status}`}
+    <span class={`tag health ${COLOURS[state]}`}>
+      {count === undefined ? state : `${formatInteger(count)} ${state}`}
     </span>
   )
 }

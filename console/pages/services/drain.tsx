@@ -1,90 +1,75 @@
 /** Takes an instance out of service and puts it back, as `muster drain` and `muster undrain` do. */
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
-import { drainDirectory, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
+import { drainDirectory, drainRefusal, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
 import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
 import { HttpApiError } from '../../api/http.ts'
-import { deleteKey, getKey, putKey } from '../../api/keys.ts'
-import { describeError, describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
+import { deleteKey, putKey } from '../../api/keys.ts'
+import { describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { mayWrite } from '../../permissions.ts'
 import { cluster } from '../../state.ts'
 import { CopyableCommand } from './command.tsx'
+import type { InstanceDetailProps } from './detail.tsx'
 import type { InstanceView } from './registry.ts'
 
-export interface DrainProps {
-  /** The normalized path of the directory that holds the services. */
-  readonly prefix: string
-  readonly instance: InstanceView
-}
-
-export function DrainControls({ prefix, instance }: DrainProps) {
-  const { name, id, status, reason } = instance
-  const key = `${drainDirectory(prefix, name)}/${id}`
-  /**
-   * Whether the store has a drain key for the instance, or undefined if unknown. The instance's record reflects it only after the agent has
-   * reacted.
-   */
-  const hasDrainKey = useSignal<boolean | undefined>(undefined)
+export function DrainControls({ sync, selected: { name, id }, current }: Omit<InstanceDetailProps, 'onClose'>) {
+  const key = `${drainDirectory(sync.directory, name)}/${id}`
   const isBusy = useSignal(false)
   const errorMessage = useSignal('')
-  /** Numbers the requests, so that an old response does not overwrite a newer one. */
-  const requestCount = useSignal(0)
+  /** It outlasts the form, which is hidden while the instance restarts. */
+  const reason = useSignal('')
+  if (!mayWrite(key)) return null
 
-  const trackRequest = async (
-    request: Promise<unknown>,
-    hasKeyOnSuccess: boolean,
-    explain = describeError,
-  ): Promise<void> => {
-    const requestId = ++requestCount.value
-    try {
-      await request
-      if (requestId === requestCount.value) hasDrainKey.value = hasKeyOnSuccess
-    } catch (error) {
-      if (!(error instanceof HttpApiError && error.code === V2ErrorCode.notFound)) errorMessage.value = explain(error)
-      else if (requestId === requestCount.value) hasDrainKey.value = false
-    }
-  }
-  const applyChange = async (request: Promise<unknown>, hasKeyOnSuccess: boolean): Promise<void> => {
+  const write = async (request: Promise<unknown>): Promise<void> => {
     errorMessage.value = ''
     isBusy.value = true
-    await trackRequest(request, hasKeyOnSuccess, describeWriteFailure)
+    try {
+      await request
+      reason.value = ''
+    } catch (error) {
+      // Putting an instance back twice is not an error.
+      if (!(error instanceof HttpApiError && error.code === V2ErrorCode.notFound))
+        errorMessage.value = describeWriteFailure(error)
+    }
+    void sync.loaded?.hidden.refresh(name)
     isBusy.value = false
   }
-  useEffect(() => {
-    if (!isBusy.value) void trackRequest(getKey(cluster.value, key, { quorum: 'true' }), true)
-  }, [key, status, reason])
   const drain = (event: SubmitEvent): void => {
     event.preventDefault()
-    const value = String(new FormData(event.currentTarget as HTMLFormElement).get('reason'))
-    void applyChange(putKey(cluster.value, key, { value }), true)
+    void write(putKey(cluster.value, key, { value: reason.value }))
   }
+  const refusal = drainRefusal(id, current)
 
   return (
     <>
       <h3>Draining</h3>
       {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
-      {hasDrainKey.value === true && (
+      {current?.hasDrainKey ? (
         <>
           <p role="status">
-            {status === 'draining'
+            {current.status === 'draining' || refusal !== undefined
               ? 'It stays drained until you put it back, even if its agent restarts.'
               : 'Drain requested; waiting for the agent.'}
           </p>
-          <button
-            type="button"
-            disabled={isBusy.value}
-            onClick={() => applyChange(deleteKey(cluster.value, key, {}), false)}
-          >
+          <button type="button" disabled={isBusy.value} onClick={() => write(deleteKey(cluster.value, key, {}))}>
             Put back into service
           </button>
         </>
-      )}
-      {hasDrainKey.value === false && reason === LOCAL_DRAIN_REASON && <LocalDrainNotice instance={instance} />}
-      {hasDrainKey.value === false && reason !== LOCAL_DRAIN_REASON && (
+      ) : refusal !== undefined ? (
+        <p class="quiet">It cannot be drained: {refusal}.</p>
+      ) : current?.reason === LOCAL_DRAIN_REASON ? (
+        <LocalDrainNotice instance={current} />
+      ) : (
         <form class="bar" onSubmit={drain}>
           <label class="grows">
             Reason
-            <input name="reason" maxLength={REASON_CHARS_MAX} />
+            <input
+              maxLength={REASON_CHARS_MAX}
+              value={reason.value}
+              onInput={({ currentTarget }) => {
+                reason.value = currentTarget.value
+              }}
+            />
           </label>
           <button type="submit" disabled={isBusy.value}>
             Drain

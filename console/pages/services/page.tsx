@@ -1,55 +1,48 @@
 /** The Services page, which shows the registered instances, their status, and recent registrations and deregistrations. */
 
 import { useSignal } from '@preact/signals'
-import { useEffect, useMemo } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
+import { SERVICES_DIR } from '../../../src/attention/losses.ts'
+import { formatInteger } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { useWatchStatus } from '../../parts/stale.tsx'
 import { multiColumnRowHeight, VirtualList } from '../../parts/virtual-list.tsx'
-import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
+import { cluster, hrefOf, routeSegments } from '../../state.ts'
+import { pathOf, segmentsOf } from '../keys/paths.ts'
 import { CopyableCommand } from './command.tsx'
 import { InstanceDetail } from './detail.tsx'
 import { LastHour } from './last-hour.tsx'
-import { type ServiceListLine, serviceLinesOf } from './lines.ts'
-import { INSTANCES_MAX, type InstanceView, isDown, type ServiceView } from './registry.ts'
-import { RegistrySync } from './registry-sync.ts'
-import { ServiceListRow, StatusCountTags } from './row.tsx'
+import { RECORDS_DENIED_TEXT, type ServiceListLine, serviceLinesOf } from './lines.ts'
+import { INSTANCES_MAX, type InstanceView, STATES_WORST_FIRST } from './registry.ts'
+import type { RegistrySync } from './registry-sync.ts'
+import { ServiceListRow, StateCountTags } from './row.tsx'
+import { type ServiceEntry, useServices } from './use-services.ts'
 
-/** The directory that `muster register` and the original registrator write to. */
-const DEFAULT_DIRECTORY = ['services']
 /** With at most this many instances, all services start expanded. */
 const EXPANDED_INSTANCES_MAX = 100
 
 export function ServicesPage() {
-  const names = routeSegments.value.filter((name) => name !== '')
   // A route with a single empty segment means the root directory.
-  const directory = routeSegments.value.length === 0 ? DEFAULT_DIRECTORY : names
-  return <ServiceBrowser key={`${loginVersion.value} /${directory.join('/')}`} directory={directory} />
+  const path = routeSegments.value.length === 0 ? SERVICES_DIR : pathOf(routeSegments.value.filter(Boolean))
+  return <ServiceBrowser key={path} path={path} />
 }
 
-function ServiceBrowser({ directory }: { readonly directory: readonly string[] }) {
-  const path = `/${directory.join('/')}`
-  const sync = useMemo(() => new RegistrySync(cluster.value, path), [path])
-  useEffect(() => () => sync.close(), [sync])
-  useWatchStatus(sync.isConnected)
-  const query = useSignal('')
+function ServiceBrowser({ path }: { readonly path: string }) {
+  const { sync, entries: services, unchecked } = useServices(path)
+  const { loaded } = sync
+  // The search is kept in the browser's history entry, so that Back and a reload find it.
+  const query = useSignal(String(history.state?.query ?? ''))
   /** The services that the user has toggled from the default state. */
   const toggled = useSignal<ReadonlySet<string>>(new Set())
   const selected = useSignal<InstanceView | undefined>(undefined)
-  const isLoaded = sync.version.value > 0
-  const { services } = sync.registry
+  const isLoaded = loaded !== undefined
   const count = services.reduce((sum, { instances }) => sum + instances.length, 0)
   // Decided once after loading, so that the list does not expand or collapse by itself.
   const isExpandedByDefault = useMemo(() => count <= EXPANDED_INSTANCES_MAX, [isLoaded])
   const lines = serviceLinesOf(services, query.value, (name) => toggled.value.has(name) !== isExpandedByDefault)
   const current = selected.value && findInstance(services, selected.value)
-  const firstServiceName = services[0]?.name
-  useEffect(() => {
-    if (firstServiceName !== undefined && selected.value === undefined) sync.focusService(firstServiceName)
-  }, [sync, firstServiceName])
 
   const choose = (line: ServiceListLine): void => {
     const { service } = line
-    sync.focusService(service.name)
     if (line.kind === 'instance') selected.value = line.instance
     else if (query.value === '') toggled.value = withToggled(toggled.value, service.name)
   }
@@ -57,25 +50,27 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
     <>
       <div class="bar">
         <h1>Services</h1>
-        <p class="sums grows">{isLoaded && count > 0 && <Totals services={services} />}</p>
+        <p class="sums grows">{services.length > 0 && <Totals services={services} />}</p>
       </div>
       <div class="bar">
         <label class="grows">
           Search
           <input
             type="search"
-            placeholder="Name, address, tag or status"
+            placeholder="Name, address, tag, status or reason"
             value={query.value}
             onInput={({ currentTarget }) => {
               query.value = currentTarget.value
+              history.replaceState({ query: query.value }, '')
             }}
           />
         </label>
         <DirectoryField path={path} />
       </div>
       <Notices sync={sync} />
+      {unchecked.length > 0 && <p class="quiet unchecked">Not checked: {unchecked.join('; ')}.</p>}
       {isLoaded && services.length === 0 ? (
-        <NoServicesNotice directory={directory} />
+        <NoServicesNotice path={path} />
       ) : (
         <div class="split">
           <div class="list">
@@ -91,11 +86,11 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
                   const { name } = line.service
                   return (
                     <ServiceListRow
-                      key={`${line.kind} ${name}\n${line.kind === 'instance' ? line.instance.id : ''}`}
+                      key={`${line.kind} ${name}\n${line.kind === 'instance' ? line.instance.id : line.kind === 'note' && line.text}`}
                       line={line}
                       isSelected={line.kind === 'instance' && line.instance === current}
-                      keysHref={hrefOf('keys', [...directory, ...name.split('/')])}
-                      pageHref={path === '/services' ? hrefOf('service', name.split('/')) : undefined}
+                      keysHref={hrefOf('keys', segmentsOf(`${path}/${name}`))}
+                      pageHref={path === SERVICES_DIR ? hrefOf('service', name.split('/')) : undefined}
                       onSelect={choose}
                     />
                   )
@@ -104,15 +99,13 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
             )}
           </div>
           {selected.value === undefined ? (
-            isLoaded && (
-              <LastHour events={sync.registrations.lastHour} isTruncated={(sync.historyRange?.oldest ?? 1) > 1} />
-            )
+            loaded && <LastHour events={loaded.registrations.lastHour} isTruncated={loaded.isHistoryTruncated} />
           ) : (
             <InstanceDetail
               key={`${selected.value.name}\n${selected.value.id}`}
-              directory={directory}
-              instance={current ?? selected.value}
-              isRegistered={current !== undefined}
+              sync={sync}
+              selected={selected.value}
+              current={current}
               onClose={() => {
                 selected.value = undefined
               }}
@@ -124,19 +117,20 @@ function ServiceBrowser({ directory }: { readonly directory: readonly string[] }
   )
 }
 
-function Totals({ services }: { readonly services: readonly ServiceView[] }) {
-  const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
-  for (const service of services) {
-    for (const status of ['passing', 'warning', 'critical', 'draining'] as const) {
-      counts[status] += service.counts[status]
-    }
-  }
-  const down = services.filter(isDown).length
+function Totals({ services }: { readonly services: readonly ServiceEntry[] }) {
+  const sumOf = (state: InstanceView['state']): number =>
+    services.reduce((sum, { counts }) => sum + (counts[state] ?? 0), 0)
+  const critical = services.flatMap(({ items }) => items).filter(({ severity }) => severity === 'critical')
   return (
     <>
-      {services.length.toLocaleString('en')} {services.length === 1 ? 'service' : 'services'}{' '}
-      {down > 0 && <span class="tag health bad">{down.toLocaleString('en')} down</span>}
-      <span class="instances">Instances</span> <StatusCountTags counts={counts} />
+      {formatInteger(services.length)} {services.length === 1 ? 'service' : 'services'}{' '}
+      {[...Map.groupBy(critical, ({ label }) => label)].map(([label, { length }]) => (
+        <span key={label} class="tag health bad">
+          {formatInteger(length)} {label}
+        </span>
+      ))}
+      {services.some(({ instances }) => instances.length > 0) && <span class="instances">Instances</span>}{' '}
+      <StateCountTags counts={Object.fromEntries(STATES_WORST_FIRST.map((state) => [state, sumOf(state)]))} />
     </>
   )
 }
@@ -146,12 +140,8 @@ function Notices({ sync }: { readonly sync: RegistrySync }) {
   return (
     <>
       {sync.errorMessage.value !== '' && <Notice kind="bad">{sync.errorMessage.value}</Notice>}
-      {sync.areRecordsDenied.value && (
-        <Notice kind="warn">
-          Your user can read addresses but not instance records, so status, tags and weights are missing.
-        </Notice>
-      )}
-      {sync.registry.isFull && (
+      {sync.loaded?.hidden.isDenied && <Notice kind="warn">{RECORDS_DENIED_TEXT} </Notice>}
+      {sync.loaded?.registry.isFull && (
         <Notice kind="warn">
           There are more than {INSTANCES_MAX.toLocaleString('en')} instances, and the rest are not shown. Open a
           subdirectory.
@@ -165,7 +155,7 @@ function DirectoryField({ path }: { readonly path: string }) {
   const open = (event: SubmitEvent): void => {
     event.preventDefault()
     const input = String(new FormData(event.currentTarget as HTMLFormElement).get('directory'))
-    const names = input.split('/').filter((name) => name !== '')
+    const names = segmentsOf(input)
     location.hash = hrefOf('services', names.length === 0 ? [''] : names)
   }
   return (
@@ -179,15 +169,13 @@ function DirectoryField({ path }: { readonly path: string }) {
 }
 
 /** Shown when there are no services. It explains how to register one. */
-function NoServicesNotice({ directory }: { readonly directory: readonly string[] }) {
-  const path = `/${directory.join('/')}`
-  const isDefaultPrefix = path === `/${DEFAULT_DIRECTORY.join('/')}`
+function NoServicesNotice({ path }: { readonly path: string }) {
   const isDefaultEndpoint = /^(127\.0\.0\.1|localhost):2379$/.test(location.host) || cluster.value.base !== '/'
   const words = [
     'muster',
     ...(isDefaultEndpoint ? [] : ['--endpoints', location.origin]),
     ...['register', 'web', '--port', '8080'],
-    ...(isDefaultPrefix ? [] : ['--prefix', path]),
+    ...(path === SERVICES_DIR ? [] : ['--prefix', path]),
   ]
   return (
     <div class="card nobody">
@@ -201,12 +189,12 @@ function NoServicesNotice({ directory }: { readonly directory: readonly string[]
   )
 }
 
-function emptyText({ errorMessage, version }: RegistrySync): string {
+function emptyText({ errorMessage, loaded }: RegistrySync): string {
   if (errorMessage.value !== '') return ''
-  return version.value === 0 ? 'Loading…' : 'No service or instance matches.'
+  return loaded === undefined ? 'Loading…' : 'No service or instance matches.'
 }
 
-function findInstance(services: readonly ServiceView[], { name, id }: InstanceView): InstanceView | undefined {
+function findInstance(services: readonly ServiceEntry[], { name, id }: InstanceView): InstanceView | undefined {
   return services.find((service) => service.name === name)?.instances.find((instance) => instance.id === id)
 }
 

@@ -1,82 +1,56 @@
 /**
- * Reads the registered services and their instance records (status, tags, weight and so on) from the store.
+ * The single reads behind the service registry.
  *
- * Records are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one response, but
- * requires the root or backup role if authentication is enabled. Otherwise each service's records are read separately.
+ * Records and drain keys are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one
+ * response, but requires the root or backup role if authentication is enabled. Otherwise each directory is read separately.
  */
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, loginOf } from '../../api/http.ts'
-import { getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
-import { childValuesOf, type ServiceKeyValues, servicesIn } from './registry.ts'
-
-export interface ServicesListing {
-  readonly services: ReadonlyMap<string, ServiceKeyValues>
-  /** The store index of the listing. */
-  readonly index: number
-  /** Whether the listing includes the records. */
-  readonly hasRecords: boolean
-}
-
-const KEY_NOT_FOUND = 100
+import { type KeyEvent, keyPath } from '../../api/keys.ts'
+import { V2ErrorCode } from '../../api/messages.ts'
+import { HIDDEN_NAMES, type Listing } from './registry.ts'
 
 /** @throws HttpApiError, or AbortError. */
-export async function readServices(
-  cluster: ClusterTarget,
-  directory: string,
-  signal: AbortSignal,
-): Promise<ServicesListing> {
-  const exported = await tryExport(cluster, directory, signal)
-  const listing = exported ?? (await allowMissing(getKey(cluster, directory, { recursive: 'true' }, signal)))
-  const services = listing.node === undefined ? new Map() : servicesIn(directory, listing.node)
-  return { services, index: listing.index, hasRecords: exported !== undefined }
-}
-
-/** Reads the records of one service, keyed by instance id. @throws HttpApiError, or AbortError. */
-export async function readRecords(
-  cluster: ClusterTarget,
-  directory: string,
-  signal: AbortSignal,
-): Promise<{ readonly records: ReadonlyMap<string, string>; readonly index: number }> {
-  const { node, index } = await allowMissing(getKey(cluster, directory, {}, signal))
-  return { records: node === undefined ? new Map() : childValuesOf(node), index }
-}
-
-interface IndexedNode {
-  /** Undefined if the directory does not exist. */
-  readonly node: KeyNode | undefined
-  readonly index: number
-}
-
-/** Returns undefined if the user may not export, or the server has no export endpoint. */
-async function tryExport(
-  cluster: ClusterTarget,
-  directory: string,
-  signal: AbortSignal,
-): Promise<IndexedNode | undefined> {
+export async function readServices(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Listing> {
   // Do not trigger a login prompt for a guest, who may be able to read everything else without one.
-  if (loginOf(cluster) === undefined && (await isAuthEnabled(cluster, signal))) return undefined
-  const query = new URLSearchParams({ path: directory })
-  const request = fetchApi(cluster, `muster/v1/export?${query}`, { signal }).then(async (response) => {
-    const { node } = (await response.json()) as KeyEvent
-    return { node: { ...node, key: node.key ?? '/' }, index: Number(response.headers.get('X-Etcd-Index')) }
-  })
+  const isGuest =
+    loginOf(cluster) === undefined &&
+    (await fetchJson<{ readonly enabled: boolean }>(cluster, 'v2/auth/enable', { signal })).enabled
   try {
-    return await allowMissing(request)
+    const target = `muster/v1/export?${new URLSearchParams({ path })}`
+    if (!isGuest) return { ...(await listingOf(fetchApi(cluster, target, { signal }))), hasHidden: true }
   } catch (error) {
-    if (error instanceof HttpApiError && [401, 403, 404].includes(error.status)) return undefined
+    if (!(error instanceof HttpApiError && [401, 403, 404].includes(error.status))) throw error
+  }
+  return listingOf(fetchApi(cluster, keyPath(path, { recursive: 'true' }), { signal }))
+}
+
+/** Reads one hidden directory. It does not prompt a guest to log in. @throws HttpApiError, or AbortError. */
+export function readHidden(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Listing> {
+  return listingOf(fetchApi(cluster, keyPath(path), { signal, ...(loginOf(cluster) === undefined && { login: '' }) }))
+}
+
+/** Whether the server's event stream can include hidden keys. Those of etcd and of muster 1.3.0 cannot. @throws as `readServices`. */
+export async function streamsHiddenKeys(cluster: ClusterTarget, key: string, signal: AbortSignal): Promise<boolean> {
+  try {
+    const query = new URLSearchParams({ key, recursive: 'true', hidden: HIDDEN_NAMES[0] })
+    await (await fetchApi(cluster, `muster/v1/events?${query}`, { signal })).body?.cancel()
+    return true
+  } catch (error) {
+    if (error instanceof HttpApiError && [400, 404].includes(error.status)) return false
     throw error
   }
 }
 
-async function isAuthEnabled(cluster: ClusterTarget, signal: AbortSignal): Promise<boolean> {
-  const { enabled } = await fetchJson<{ readonly enabled: boolean }>(cluster, 'v2/auth/enable', { signal })
-  return enabled
-}
-
-async function allowMissing(request: Promise<IndexedNode>): Promise<IndexedNode> {
+async function listingOf(request: Promise<Response>): Promise<Listing> {
   try {
-    return await request
+    const response = await request
+    const { node } = (await response.json().catch(() => {
+      throw new HttpApiError(0, 'The answer was cut off.')
+    })) as KeyEvent
+    return { node: { ...node, key: node.key ?? '/' }, index: Number(response.headers.get('X-Etcd-Index')) }
   } catch (error) {
-    if (error instanceof HttpApiError && error.code === KEY_NOT_FOUND) return { node: undefined, index: error.index }
+    if (error instanceof HttpApiError && error.code === V2ErrorCode.notFound)
+      return { node: undefined, index: error.index }
     throw error
   }
 }

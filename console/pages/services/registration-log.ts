@@ -1,11 +1,12 @@
 /**
  * Derives a log of instance registrations and deregistrations from past and live key events. `registry.ts` holds the current instances.
  */
+import { HOUR_MS } from '../../../src/attention/item.ts'
 import { readInstance } from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
-import type { KeyEvent } from '../../api/keys.ts'
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import { timeOf } from '../live/event-kind.ts'
-import { parseInstanceKey, relativeName } from './registry.ts'
+import { parseInstanceKey, relativeName, type StreamedEvent } from './registry.ts'
 
 export type RegistrationKind = 'registered' | 'moved' | 'deregistered' | 'expired'
 
@@ -22,7 +23,6 @@ export interface RegistrationEvent {
 
 /** Beyond this number, the oldest entries are dropped. */
 export const REGISTRATIONS_MAX = 1_000
-export const HOUR_MS = 3_600_000
 
 export class RegistrationLog {
   readonly #directory: string
@@ -41,7 +41,7 @@ export class RegistrationLog {
   }
 
   /** @param isPast Whether the event comes from the history instead of happening live. */
-  add(event: KeyEvent, isPast: boolean): void {
+  add(event: StreamedEvent, isPast: boolean): void {
     this.#lastMs = isPast ? (timeOf(event) ?? this.#lastMs) : Date.now()
     const entry = this.#toEntry(event)
     if (entry === undefined) return
@@ -49,10 +49,11 @@ export class RegistrationLog {
     if (this.#entries.length > 2 * REGISTRATIONS_MAX) this.#entries = this.#entries.slice(-REGISTRATIONS_MAX)
   }
 
-  #toEntry({ action, node, prevNode }: KeyEvent): RegistrationEvent | undefined {
+  #toEntry(event: StreamedEvent): RegistrationEvent | undefined {
+    const { action, node, prevNode } = event
     const timeMs = this.#lastMs
     const index = node.modifiedIndex
-    const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
+    const isRemoved = isRemoval(event)
     const removalKind = action === 'expire' ? 'expired' : 'deregistered'
     if (node.dir === true || prevNode?.dir === true) {
       const name = relativeName(this.#directory, node.key) ?? ''

@@ -1,129 +1,129 @@
 /**
- * Keeps the service registry (`registry.ts`) in sync with the store.
+ * Keeps the service registry (`registry.ts`) in sync with the store: it lists the services once, and then follows one stream of events.
  *
- * One watch on the services directory delivers the addresses. Instance records (status, tags and so on) are hidden keys, which that watch
- * omits. A watch per service would need more connections than a browser allows, so records are watched only for the focused service, the
- * one that the user last selected. Other services' records are read again when one of their addresses changes, and all records are polled
- * periodically.
+ * The stream includes the hidden records and drain keys. It begins at the oldest event that the server has, because only the past tells a
+ * service that died from one that was stopped.
  */
 import { signal } from '@preact/signals'
+import { META_NAME } from '../../../src/catalog/layouts/services.ts'
+import { DRAIN_NAME } from '../../../src/catalog/names.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { followKeys } from '../../api/keys.ts'
-import {
-  describeReadError,
-  fetchHistoryRange,
-  type HistoryRange,
-  retryUntilReachable,
-  runWhileVisible,
-  sleepOrThrow,
-} from '../live/history.ts'
-import { readRecords, readServices, type ServicesListing } from './read-services.ts'
+import { describeReadError, fetchHistoryRange, retryUntilReachable } from '../live/history.ts'
+import { HiddenReader } from './hidden-reader.ts'
+import { readServices, streamsHiddenKeys } from './read-services.ts'
 import { RegistrationLog } from './registration-log.ts'
-import { ServiceRegistry } from './registry.ts'
+import { HIDDEN_NAMES, ServiceRegistry, type StreamedEvent } from './registry.ts'
 
 /** Changes within this time are rendered together. */
 const BATCH_MS = 100
-/** The minimum pause between two reads of all records. The pause grows so that reading takes at most a hundredth of the time. */
-const RECORDS_POLL_MS_MIN = 5_000
-const RECORDS_PAUSE_FACTOR = 100
-/**
- * The delay before records are read again. Without transactions, an agent writes the status into the record just after it removes the
- * address.
- */
-const RECORD_DELAY_MS = 100
+
+/** All that is replaced when the services are read again. */
+interface Loaded {
+  readonly registry: ServiceRegistry
+  readonly registrations: RegistrationLog
+  readonly hidden: HiddenReader
+  /** Whether the server has dropped older events from its history. */
+  isHistoryTruncated: boolean
+}
 
 export class RegistrySync {
-  registry: ServiceRegistry
-  registrations: RegistrationLog
-  /** Incremented whenever `registry` or `registrations` changes. It is 0 until the first load. */
+  /** Undefined until the first load. It stays while the server is unreachable. */
+  loaded: Loaded | undefined
+  /** Incremented whenever anything in `loaded` changes. */
   readonly version = signal(0)
   readonly isConnected = signal(true)
   /** The message to show if the server refused the read, or an empty string. */
   readonly errorMessage = signal('')
-  /** Whether the user may read the addresses but not the records. */
-  readonly areRecordsDenied = signal(false)
-  historyRange: HistoryRange | undefined
+  readonly directory: string
   readonly #cluster: ClusterTarget
-  readonly #directory: string
-  readonly #stopVisibilityListener: () => void
+  readonly #path: string
   #timer: ReturnType<typeof setTimeout> | undefined
-  #runSignal: AbortSignal | undefined
-  #runController: AbortController | undefined
-  #focusWatch: AbortController | undefined
-  #focusedName: string | undefined
-  /** Services whose records may have changed. */
-  readonly #staleServices = new Set<string>()
-  #isRefreshing = false
 
-  constructor(cluster: ClusterTarget, directory: string) {
+  /** @param directory Holds the services. @param path What to follow: that directory, or one service in it. */
+  constructor(cluster: ClusterTarget, directory: string, path: string) {
     this.#cluster = cluster
-    this.#directory = directory
-    this.registry = new ServiceRegistry(directory)
-    this.registrations = new RegistrationLog(directory)
-    this.#stopVisibilityListener = runWhileVisible((visibleSignal) => this.#start(visibleSignal, true))
+    this.directory = directory
+    this.#path = path
   }
 
-  close(): void {
-    this.#stopVisibilityListener()
-    this.#runController?.abort()
-    this.#focusWatch?.abort()
-    clearTimeout(this.#timer)
+  /** Runs until the signal is aborted, or the server refuses a read. */
+  async run(stopSignal: AbortSignal): Promise<void> {
+    while (!stopSignal.aborted) {
+      const round = new AbortController()
+      try {
+        await this.#loadAndFollow(AbortSignal.any([stopSignal, round.signal]))
+      } catch (error) {
+        if (stopSignal.aborted) return
+        if (!(error instanceof HttpApiError)) throw error
+        // Nothing keeps the instances current from here on.
+        this.loaded = undefined
+        this.errorMessage.value = describeReadError(this.#path, error)
+        return this.#notifyChanged()
+      } finally {
+        round.abort()
+      }
+    }
   }
 
-  /** Also watches the records of this service, in place of the previously focused one. */
-  focusService(name: string): void {
-    if (this.#focusedName === name) return
-    this.#focusedName = name
-    this.#watchFocusedService()
-  }
-
-  /** @param withHistory Whether to replay the server's history to find past registrations. */
-  #start(visibleSignal: AbortSignal, withHistory: boolean): void {
-    this.#runController?.abort()
-    this.#runController = new AbortController()
-    const runSignal = AbortSignal.any([visibleSignal, this.#runController.signal])
-    this.#runSignal = runSignal
-    this.#sync(runSignal, withHistory, () => this.#start(visibleSignal, false)).catch((error: unknown) => {
-      if (runSignal.aborted) return
-      if (!(error instanceof HttpApiError)) throw error
-      this.errorMessage.value = describeReadError(this.#directory, error)
-    })
-  }
-
-  async #sync(runSignal: AbortSignal, withHistory: boolean, onGap: () => void): Promise<void> {
+  /** Resolves when events were missed, so that everything must be read again. */
+  async #loadAndFollow(signal: AbortSignal): Promise<void> {
+    const [cluster, path] = [this.#cluster, this.#path]
     const onConnection = (isConnected: boolean): void => {
-      if (!runSignal.aborted) this.isConnected.value = isConnected
+      if (!signal.aborted) this.isConnected.value = isConnected
     }
-    const load = async (): Promise<[HistoryRange, ServicesListing]> => [
-      await fetchHistoryRange(this.#cluster, this.#directory, runSignal),
-      await readServices(this.#cluster, this.#directory, runSignal),
-    ]
-    const [historyRange, listing] = await retryUntilReachable(load, runSignal, onConnection)
-    const { services, index, hasRecords } = listing
+    const read = <T>(request: (cluster: ClusterTarget, path: string, signal: AbortSignal) => Promise<T>): Promise<T> =>
+      retryUntilReachable(
+        () => request(cluster, path, signal),
+        signal,
+        (isReachable) => isReachable || onConnection(false),
+      )
+    // The warning stays up while the old instances are still shown.
+    if (this.loaded !== undefined) onConnection(false)
+    const listing = await read(readServices)
+    const isStreamed = await read(streamsHiddenKeys)
+    const registry = new ServiceRegistry(this.directory)
+    const hidden = new HiddenReader(cluster, registry, signal, () => this.#notifyChanged())
+    registry.load(listing, listing.hasHidden ? ['', ...HIDDEN_NAMES] : [''])
+    // Without its record, any instance would be shown as passing.
+    if (!listing.hasHidden) await hidden.read([META_NAME])
+    signal.throwIfAborted()
+    const loaded = { registry, registrations: new RegistrationLog(this.directory), hidden, isHistoryTruncated: false }
+    this.loaded = loaded
     this.errorMessage.value = ''
-    this.registry = new ServiceRegistry(this.#directory)
-    this.registry.load(services)
-    if (withHistory) {
-      this.historyRange = historyRange
-      this.registrations = new RegistrationLog(this.#directory)
-    }
+    onConnection(true)
     this.#notifyChanged()
-    this.#watchFocusedService()
-    this.#pollRecords(runSignal, hasRecords).catch(() => {})
-    await followKeys(this.#cluster, this.#directory, {
-      fromIndex: withHistory ? historyRange.oldest : index + 1,
-      signal: runSignal,
-      onConnection,
-      onGap,
-      onEvent: (event) => {
-        if (runSignal.aborted) return
-        const isPast = event.node.modifiedIndex <= index
-        this.registrations.add(event, isPast)
-        this.#notifyChanged()
-        const name = isPast ? undefined : this.registry.apply(event)
-        if (name !== undefined) this.#markStale(name, runSignal)
-      },
-    })
+    if (!isStreamed) void hidden.poll(path)
+    else if (!listing.hasHidden) void hidden.read([DRAIN_NAME])
+
+    const onEvent = (event: StreamedEvent): void => {
+      const isPast = event.node.modifiedIndex <= listing.index
+      loaded.registrations.add(event, isPast)
+      const name = registry.apply(event, isPast)
+      if (name !== undefined && !isStreamed) void hidden.refresh(name)
+      this.#notifyChanged()
+    }
+    // A busy store drops its oldest events before the stream can begin there, so each attempt skips more of them.
+    for (let skipped = 0; ; skipped = 4 * skipped + 100) {
+      const { oldest, newest } = await read(fetchHistoryRange)
+      const fromIndex = Math.min(oldest + skipped, listing.index + 1)
+      loaded.isHistoryTruncated = fromIndex > 1
+      if (newest < listing.index) return
+      const gap = new AbortController()
+      let hasBegun = false
+      await followKeys(cluster, path, {
+        fromIndex,
+        signal: AbortSignal.any([signal, gap.signal]),
+        ...(isStreamed && { hiddenNames: HIDDEN_NAMES }),
+        onEvent: (event) => onEvent(event as StreamedEvent),
+        onGap: () => gap.abort(),
+        onConnection: (isConnected) => {
+          hasBegun ||= isConnected
+          onConnection(isConnected)
+        },
+      })
+      if (hasBegun || fromIndex > listing.index) return
+    }
   }
 
   #notifyChanged(): void {
@@ -131,92 +131,5 @@ export class RegistrySync {
       this.#timer = undefined
       this.version.value += 1
     }, BATCH_MS)
-  }
-
-  /** Polls all records. Rejects when the signal is aborted, or on an error that is not an API error. */
-  async #pollRecords(runSignal: AbortSignal, hasInitialRecords: boolean): Promise<void> {
-    let tookMs = 0
-    for (let isLoaded = hasInitialRecords; ; isLoaded = false) {
-      const startMs = performance.now()
-      if (!isLoaded) await this.#readAllRecords(runSignal)
-      tookMs = performance.now() - startMs
-      await sleepOrThrow(Math.max(RECORDS_POLL_MS_MIN, RECORDS_PAUSE_FACTOR * tookMs), runSignal)
-    }
-  }
-
-  async #readAllRecords(runSignal: AbortSignal): Promise<void> {
-    try {
-      const { services, index, hasRecords } = await readServices(this.#cluster, this.#directory, runSignal)
-      const names = new Set([...services.keys(), ...this.registry.services.map(({ name }) => name)])
-      for (const name of names) {
-        if (!hasRecords) await this.#readRecords(name, runSignal)
-        else this.registry.setRecords(name, services.get(name)?.records ?? new Map(), index)
-      }
-      this.areRecordsDenied.value = false
-      this.#notifyChanged()
-    } catch (error) {
-      runSignal.throwIfAborted()
-      if (!(error instanceof HttpApiError)) throw error
-      this.areRecordsDenied.value = error.status === 401 || error.status === 403
-    }
-  }
-
-  async #readRecords(name: string, runSignal: AbortSignal): Promise<void> {
-    const { records, index } = await readRecords(this.#cluster, this.#recordsPathOf(name), runSignal)
-    runSignal.throwIfAborted()
-    if (!this.registry.setRecords(name, records, index)) this.#markStale(name, runSignal)
-    this.#notifyChanged()
-  }
-
-  #recordsPathOf(name: string): string {
-    return `${this.#directory === '/' ? '' : this.#directory}/${name}/_meta`
-  }
-
-  /** Schedules a read of a service's records. Reads run one at a time, so that a burst of changes causes only one. */
-  #markStale(name: string, runSignal: AbortSignal): void {
-    this.#staleServices.add(name)
-    if (this.#isRefreshing) return
-    this.#isRefreshing = true
-    this.#refreshStale(runSignal)
-      // After a failed read, the next poll of all records picks up the changes.
-      .catch(() => this.#staleServices.clear())
-      .finally(() => {
-        this.#isRefreshing = false
-      })
-  }
-
-  async #refreshStale(runSignal: AbortSignal): Promise<void> {
-    let tookMs = 0
-    for (const name of this.#staleServices) {
-      await sleepOrThrow(Math.max(RECORD_DELAY_MS, tookMs), runSignal)
-      const startMs = performance.now()
-      this.#staleServices.delete(name)
-      await this.#readRecords(name, runSignal)
-      tookMs = performance.now() - startMs
-    }
-  }
-
-  #watchFocusedService(): void {
-    this.#focusWatch?.abort()
-    const name = this.#focusedName
-    const runSignal = this.#runSignal
-    if (name === undefined || runSignal === undefined || runSignal.aborted) return
-    this.#focusWatch = new AbortController()
-    const directory = this.#recordsPathOf(name)
-    const focusSignal = AbortSignal.any([runSignal, this.#focusWatch.signal])
-    followKeys(this.#cluster, directory, {
-      signal: focusSignal,
-      // Read the records again to pick up changes from before the watch was established.
-      onConnection: (isConnected) => isConnected && !focusSignal.aborted && this.#markStale(name, runSignal),
-      onGap: () => this.#markStale(name, runSignal),
-      onEvent: ({ action, node }) => {
-        const id = node.key.slice(directory.length + 1)
-        if (focusSignal.aborted || node.dir === true || !node.key.startsWith(`${directory}/`)) return
-        const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
-        this.registry.setRecord(name, id, isRemoved ? undefined : (node.value ?? ''), node.modifiedIndex)
-        this.#notifyChanged()
-      },
-      // A permission error is reported by the poll of all records.
-    }).catch(() => {})
   }
 }

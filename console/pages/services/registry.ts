@@ -1,147 +1,191 @@
 /**
- * The console's in-memory view of all services and instances.
+ * The console's in-memory view of all services and instances. `registry-sync.ts` feeds it from the store.
  *
- * It maps keys to services and instances, and counts instances by status. Each instance has an address key and, optionally, a hidden record
- * with its status, tags and other metadata. They are combined with the same code as in `muster discover`. `registry-sync.ts` feeds the
- * registry from the store.
+ * An instance has up to three keys: its address, a hidden record with its status and tags, and a hidden key that drains it. The first two
+ * are combined with the same code as in `muster discover`.
  */
+import { ServiceChanges } from '../../../src/attention/losses.ts'
 import {
   META_NAME,
   readInstance,
   UNCONFIRMED_SUFFIX,
   withUnconfirmedMark,
 } from '../../../src/catalog/layouts/services.ts'
-import { formatAddress } from '../../../src/catalog/names.ts'
-import type { InstanceStatus, ServiceInstance } from '../../../src/catalog/record.ts'
+import { DRAIN_NAME, formatAddress } from '../../../src/catalog/names.ts'
+import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
+import type { ChangeJson } from '../../../src/client/keys/node.ts'
 import type { KeyEvent, KeyNode } from '../../api/keys.ts'
+import { baseNameOf, parentOf } from '../keys/paths.ts'
 
 /** Instances beyond this number are omitted, and the page shows a notice. */
 export const INSTANCES_MAX = 100_000
+export const HIDDEN_NAMES = [META_NAME, DRAIN_NAME] as const
+export const STATES_WORST_FIRST = ['critical', 'unconfirmed', 'warning', 'draining', 'passing'] as const
 
-export const STATUSES_WORST_FIRST: readonly InstanceStatus[] = ['critical', 'warning', 'draining', 'passing']
+export type HiddenName = (typeof HIDDEN_NAMES)[number]
+/** An instance's status, unless that is in doubt because the instance has stopped renewing. */
+export type InstanceState = (typeof STATES_WORST_FIRST)[number]
+export type StateCounts = Readonly<Partial<Record<InstanceState, number>>>
 
 export interface InstanceView extends ServiceInstance {
-  /** `host:port`. */
+  readonly state: InstanceState
+  /** `host:port`. Empty if only a drain key is left of the instance, as when it is drained in the layout `json`. */
   readonly address: string
   /** Whether the instance has more data than an address. The original registrator writes only the address. */
   readonly hasRecord: boolean
+  readonly hasDrainKey: boolean
   /** The lower-case text that a search matches against. */
   readonly searchText: string
 }
 
-export type StatusCounts = Readonly<Record<InstanceStatus, number>>
-
 export interface ServiceView {
   readonly name: string
-  /** Sorted by status, worst first, and then by id. */
+  /** Sorted by state, worst first, and then by id. */
   readonly instances: readonly InstanceView[]
-  readonly counts: StatusCounts
+  readonly counts: StateCounts
 }
 
-/** The values of one service's address keys and record keys, by instance id. */
-export interface ServiceKeyValues {
-  readonly addresses: Map<string, string>
-  readonly records: Map<string, string>
+export interface RegisteredService extends ServiceView {
+  readonly hasNestedServices: boolean
+  readonly changes: ServiceChanges
 }
 
-interface ServiceState extends ServiceKeyValues {
+/** An event as `src/` takes it. */
+export type StreamedEvent = KeyEvent & Pick<ChangeJson, 'action'>
+
+/** A directory at one store index. */
+export interface Listing {
+  /** Undefined if the directory does not exist. */
+  readonly node: KeyNode | undefined
+  readonly index: number
+  /** Whether the listing includes hidden keys. */
+  readonly hasHidden?: boolean
+}
+
+/** One of a service's three directories. The empty name stands for that of the addresses. */
+type Part = HiddenName | ''
+
+interface ServiceState {
+  /** The values by instance id. A directory that does not exist has no map. */
+  readonly values: Partial<Record<Part, Map<string, string>>>
+  /** The store index of each directory's last change or listing. It is used to reject older responses that were still in flight. */
+  readonly indexes: Partial<Record<Part, number>>
   readonly instances: Map<string, InstanceView>
-  /** The store index up to which the records are current. It is used to reject older responses that were still in flight. */
-  recordsIndex: number
-  /** The cached view of the service. Undefined after a change. */
+  readonly changes: ServiceChanges
+  /** Undefined after a change. */
   cachedView: ServiceView | undefined
 }
 
+/** The fields that a drain key does not give. The address is never shown. */
+const DRAINED = makeInstance({ name: '', id: '', host: 'unknown', port: 1, ttl: 0, status: 'draining' })
+
 export class ServiceRegistry {
-  readonly #directory: string
+  /** The normalized path of the directory that holds the services. */
+  readonly directory: string
+  /** Whether instances were omitted because of `INSTANCES_MAX`. */
+  isFull = false
   readonly #services = new Map<string, ServiceState>()
   #count = 0
-  #isFull = false
+  #lastRemovalIndex = 0
 
-  /** @param directory The normalized path of the directory that holds the services. */
   constructor(directory: string) {
-    this.#directory = directory
+    this.directory = directory
   }
 
-  /** Whether instances were omitted because of `INSTANCES_MAX`. */
-  get isFull(): boolean {
-    return this.#isFull
+  /** The names of all directories, also of those that are no service. */
+  get names(): readonly string[] {
+    return [...this.#services.keys()]
   }
 
-  /** All services, sorted by status, worst first, and then by name. */
-  get services(): readonly ServiceView[] {
-    // Skip directories whose keys are not service instances.
-    const entries = [...this.#services].filter(
-      ([, { addresses, records, instances }]) => instances.size > 0 || addresses.size === 0 || records.size > 0,
-    )
-    const services = entries.map(([name, entry]) => {
-      entry.cachedView ??= toServiceView(name, entry)
-      return entry.cachedView
+  get services(): readonly RegisteredService[] {
+    const parents = new Set(this.names.flatMap(ancestorsOf))
+    return [...this.#services].flatMap(([name, entry]) => {
+      const { instances, values, changes } = entry
+      const hasNestedServices = parents.has(name)
+      // Skip a directory that holds only other services, or only keys that are no instances.
+      if (instances.size === 0 && values[META_NAME] === undefined && (hasNestedServices || values['']?.size)) return []
+      entry.cachedView ??= toServiceView(name, instances)
+      return { ...entry.cachedView, hasNestedServices, changes }
     })
-    return services.sort((one, other) => rankOf(one) - rankOf(other) || (one.name < other.name ? -1 : 1))
   }
 
-  /** Adds all services from a listing. */
-  load(services: ReadonlyMap<string, ServiceKeyValues>): void {
-    for (const [name, { addresses, records }] of services) {
-      const entry = this.#getOrCreate(name)
-      for (const [id, value] of addresses) entry.addresses.set(id, value)
-      for (const [id, value] of records) entry.records.set(id, value)
-      for (const id of new Set([...addresses.keys(), ...records.keys()])) this.#rebuildInstance(name, entry, id)
+  /** Adds the services of a recursive listing. @param parts The directories to take from it. */
+  load({ node, index }: Listing, parts: readonly Part[]): void {
+    // The listing may have a service that has been removed since.
+    if (index < this.#lastRemovalIndex) return
+    const pending = node?.dir === true ? [node] : []
+    for (const directory of pending) {
+      const subdirectories = directory.nodes?.filter(({ dir }) => dir) ?? []
+      for (const child of subdirectories) pending.push(child)
+      const name = relativeName(this.directory, directory.key)
+      if (!name) continue
+      this.#getOrCreate(name)
+      for (const part of parts) {
+        const found = part === '' ? directory : subdirectories.find(({ key }) => baseNameOf(key) === part)
+        this.replace(name, part, { node: found, index })
+      }
     }
   }
 
-  /**
-   * Replaces all records of a service with those read at `index`. @returns false, with nothing changed, if newer records are already known.
-   */
-  setRecords(name: string, records: ReadonlyMap<string, string>, index: number): boolean {
-    if (records.size === 0 && !this.#services.has(name)) return true
-    const entry = this.#getOrCreate(name)
-    if (index < entry.recordsIndex) return false
-    for (const id of [...entry.records.keys()]) if (!records.has(id)) this.setRecord(name, id, undefined, index)
-    for (const [id, value] of records) if (entry.records.get(id) !== value) this.setRecord(name, id, value, index)
-    entry.recordsIndex = index
+  /** Replaces one directory of a service. @returns False, with nothing changed, if newer keys are already known. */
+  replace(name: string, part: Part, { node, index }: Listing): boolean {
+    const entry = this.#services.get(name)
+    if (entry === undefined) return true
+    if (index < (entry.indexes[part] ?? 0)) return false
+    const before = entry.values[part] ?? new Map<string, string>()
+    const keys = node?.nodes?.filter(({ key, dir }) => !dir && !baseNameOf(key).startsWith('_')) ?? []
+    const after = new Map(keys.map(({ key, value = '' }) => [baseNameOf(key), value]))
+    entry.indexes[part] = index
+    if (node === undefined) delete entry.values[part]
+    else entry.values[part] = after
+    for (const id of new Set([...before.keys(), ...after.keys()]))
+      if (before.get(id) !== after.get(id)) this.#rebuildInstance(name, entry, id)
     return true
   }
 
-  /** @param index The store index of the change. */
-  setRecord(name: string, id: string, value: string | undefined, index: number): void {
-    const entry = this.#getOrCreate(name)
-    entry.recordsIndex = index
-    if (value === undefined) entry.records.delete(id)
-    else entry.records.set(id, value)
-    this.#rebuildInstance(name, entry, id.endsWith(UNCONFIRMED_SUFFIX) ? id.slice(0, -UNCONFIRMED_SUFFIX.length) : id)
-  }
-
-  /** Applies an event from below the directory. @returns The name of the service whose instances changed, if any. */
-  apply({ action, node, prevNode }: KeyEvent): string | undefined {
-    const isRemoved = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
-    const isDirectory = node.dir === true || (isRemoved && prevNode?.dir === true)
+  /**
+   * @param isPast Whether the listing has the event's result already. The event then only tells how an instance has ended.
+   * @returns The name of the service, if one of its keys has a new value.
+   */
+  apply(event: StreamedEvent, isPast: boolean): string | undefined {
+    const { key, dir, value = '', modifiedIndex: index } = event.node
+    const isRemoved = isRemoval(event)
+    const isDirectory = dir === true || (isRemoved && event.prevNode?.dir === true)
+    const directory = isDirectory ? key : parentOf(key)
+    const part = HIDDEN_NAMES.find((hidden) => hidden === baseNameOf(directory)) ?? ''
+    const name = relativeName(this.directory, part === '' ? directory : parentOf(directory)) ?? ''
     if (isDirectory) {
-      if (isRemoved) this.#removeDirectory(node.key)
-      else {
-        const name = relativeName(this.#directory, node.key) ?? ''
-        if (name !== '') this.#getOrCreate(name)
-      }
+      // Removing the records retires a service that has crashed.
+      if (isRemoved && part === META_NAME) this.#services.get(name)?.changes.addRecordEvent(name, event)
+      if (isPast) return undefined
+      if (isRemoved && part === '') this.#removeDirectory(key, index)
+      else if (isRemoved) this.replace(name, part, { node: undefined, index })
+      else if (name !== '') this.#getOrCreate(name)
       return undefined
     }
-    const parsed = parseInstanceKey(this.#directory, node.key)
-    if (parsed === undefined) return undefined
-    const { name, id } = parsed
+    const id = baseNameOf(key)
+    if (name === '' || id.startsWith('_') || (isPast && !this.#services.has(name))) return undefined
     const entry = this.#getOrCreate(name)
-    const value = isRemoved ? undefined : (node.value ?? '')
-    if (entry.addresses.get(id) === value) return undefined
-    if (value === undefined) entry.addresses.delete(id)
-    else entry.addresses.set(id, value)
+    if (part === '') entry.changes.addAddressEvent(event)
+    else if (part === META_NAME) entry.changes.addRecordEvent(name, event)
+    if (isPast) return undefined
+    entry.indexes[part] = index
+    const values = entry.values[part] ?? new Map<string, string>()
+    entry.values[part] = values
+    if (values.get(id) === (isRemoved ? undefined : value)) return undefined
+    if (isRemoved) values.delete(id)
+    else values.set(id, value)
     this.#rebuildInstance(name, entry, id)
     return name
   }
 
   /** @param key A directory that was removed with all its contents. */
-  #removeDirectory(key: string): void {
-    const isAll = key === this.#directory || this.#directory.startsWith(`${key}/`)
-    const name = relativeName(this.#directory, key)
-    for (const [other, { instances }] of [...this.#services]) {
+  #removeDirectory(key: string, index: number): void {
+    this.#lastRemovalIndex = index
+    const isAll = key === this.directory || this.directory.startsWith(`${key}/`)
+    const name = relativeName(this.directory, key)
+    for (const [other, { instances }] of this.#services) {
       if (!isAll && other !== name && !other.startsWith(`${name}/`)) continue
       this.#services.delete(other)
       this.#count -= instances.size
@@ -151,78 +195,30 @@ export class ServiceRegistry {
   #getOrCreate(name: string): ServiceState {
     const existing = this.#services.get(name)
     if (existing !== undefined) return existing
-    const entry: ServiceState = {
-      addresses: new Map(),
-      records: new Map(),
+    const entry = {
+      values: {},
+      indexes: {},
       instances: new Map(),
-      recordsIndex: 0,
+      changes: new ServiceChanges(),
       cachedView: undefined,
     }
     this.#services.set(name, entry)
-    // A parent directory that was listed as an empty service now contains services, so it is no longer a service itself.
-    for (let slash = name.lastIndexOf('/'); slash > 0; slash = name.lastIndexOf('/', slash - 1)) {
-      const parent = this.#services.get(name.slice(0, slash))
-      if (parent?.addresses.size === 0 && parent.records.size === 0) this.#services.delete(name.slice(0, slash))
-    }
     return entry
   }
 
-  #rebuildInstance(name: string, entry: ServiceState, id: string): void {
-    const value = entry.addresses.get(id)
-    const record = entry.records.get(id)
-    const instance = withUnconfirmedMark(
-      readInstance(name, id, value, record),
-      entry.records.get(id + UNCONFIRMED_SUFFIX),
-    )
+  /** @param keyName The last segment of the key that has changed. */
+  #rebuildInstance(name: string, entry: ServiceState, keyName: string): void {
+    const id = keyName.endsWith(UNCONFIRMED_SUFFIX) ? keyName.slice(0, -UNCONFIRMED_SUFFIX.length) : keyName
+    const instance = toInstanceView(name, id, entry)
     entry.cachedView = undefined
-    const existed = entry.instances.delete(id)
-    if (existed) this.#count -= 1
+    if (entry.instances.delete(id)) this.#count -= 1
     if (instance === undefined) return
-    if (this.#count >= INSTANCES_MAX) {
-      this.#isFull = true
-      return
+    if (this.#count >= INSTANCES_MAX) this.isFull = true
+    else {
+      this.#count += 1
+      entry.instances.set(id, instance)
     }
-    this.#count += 1
-    const address = formatAddress(instance)
-    const hasRecord = record !== undefined || value?.startsWith('{') === true
-    const attributes = Object.entries(instance.attrs).map(([key, text]) => `${key}=${text}`)
-    const searchText = [id, address, instance.status, ...instance.tags, ...attributes].join('\n').toLowerCase()
-    entry.instances.set(id, { ...instance, address, hasRecord, searchText })
   }
-}
-
-/**
- * Extracts the services from a listing, with their records if it includes hidden keys. An empty directory counts as a service without
- * instances.
- */
-export function servicesIn(directory: string, root: KeyNode): ReadonlyMap<string, ServiceKeyValues> {
-  const services = new Map<string, ServiceKeyValues>()
-  const pending = [root]
-  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
-    const addresses = new Map<string, string>()
-    let records: Map<string, string> | undefined
-    let hasSubdirectories = false
-    for (const child of node.nodes ?? []) {
-      const last = child.key.slice(child.key.lastIndexOf('/') + 1)
-      if (last === META_NAME) records = childValuesOf(child)
-      else if (last.startsWith('_')) continue
-      else if (child.dir !== true) addresses.set(last, child.value ?? '')
-      else {
-        hasSubdirectories = true
-        pending.push(child)
-      }
-    }
-    const name = relativeName(directory, node.key)
-    if (name === undefined || name === '') continue
-    if (addresses.size > 0 || records !== undefined || !hasSubdirectories)
-      services.set(name, { addresses, records: records ?? new Map() })
-  }
-  return services
-}
-
-/** The values of a directory's direct children, keyed by their last path segment. */
-export function childValuesOf({ nodes = [] }: KeyNode): Map<string, string> {
-  return new Map(nodes.map(({ key, value = '' }) => [key.slice(key.lastIndexOf('/') + 1), value]))
 }
 
 /** The path of a key relative to a directory. Empty for the directory itself, and undefined if the key is outside it or hidden. */
@@ -243,22 +239,32 @@ export function parseInstanceKey(
   return slash <= 0 ? undefined : { name: path.slice(0, slash), id: path.slice(slash + 1) }
 }
 
-function toServiceView(name: string, { instances }: ServiceState): ServiceView {
-  const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
-  for (const { status } of instances.values()) counts[status] += 1
+/** For `a/b/c`, these are `a` and `a/b`. */
+function ancestorsOf(name: string): readonly string[] {
+  return [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index))
+}
+
+function toInstanceView(name: string, id: string, { values }: ServiceState): InstanceView | undefined {
+  const [value, record, drainReason] = (['', ...HIDDEN_NAMES] as const).map((part) => values[part]?.get(id))
+  const mark = values[META_NAME]?.get(id + UNCONFIRMED_SUFFIX)
+  const listed = withUnconfirmedMark(readInstance(name, id, value, record), mark)
+  const hasDrainKey = drainReason !== undefined
+  if (listed === undefined && !hasDrainKey) return undefined
+  const instance = listed ?? { ...DRAINED, name, id, ...(drainReason && { reason: drainReason }) }
+  const state = instance.unconfirmed ? 'unconfirmed' : instance.status
+  const address = listed === undefined ? '' : formatAddress(listed)
+  const hasRecord = listed !== undefined && (record !== undefined || value?.startsWith('{') === true)
+  const attributes = Object.entries(instance.attrs).map(([key, text]) => `${key}=${text}`)
+  const searchText = [id, address, state, instance.reason, ...instance.tags, ...attributes].join('\n').toLowerCase()
+  return { ...instance, state, address, hasRecord, hasDrainKey, searchText }
+}
+
+function toServiceView(name: string, instances: ReadonlyMap<string, InstanceView>): ServiceView {
+  const counts: Partial<Record<InstanceState, number>> = {}
+  for (const { state } of instances.values()) counts[state] = (counts[state] ?? 0) + 1
+  const rankOf = ({ state }: InstanceView): number => STATES_WORST_FIRST.indexOf(state)
   const sorted = [...instances.values()].sort(
-    (one, other) =>
-      STATUSES_WORST_FIRST.indexOf(one.status) - STATUSES_WORST_FIRST.indexOf(other.status) ||
-      (one.id < other.id ? -1 : 1),
+    (one, other) => rankOf(one) - rankOf(other) || (one.id < other.id ? -1 : 1),
   )
   return { name, instances: sorted, counts }
-}
-
-/** Whether no instance gets traffic. An instance with a warning still gets traffic. */
-export function isDown({ counts }: ServiceView): boolean {
-  return counts.passing + counts.warning === 0
-}
-
-function rankOf(service: ServiceView): number {
-  return isDown(service) ? -1 : STATUSES_WORST_FIRST.findIndex((status) => service.counts[status] > 0)
 }

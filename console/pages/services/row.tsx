@@ -1,9 +1,10 @@
-/** The rows of the service list. A row shows either a service with its status counts, or an instance. */
+/** The rows of the service list. A row shows a service with its state, a note on it, or an instance. */
 
-import { formatDateTime } from '../../format.ts'
+import { formatDateTime, formatInteger } from '../../format.ts'
 import { StatusTag } from './detail.tsx'
 import type { ServiceListLine } from './lines.ts'
-import { type InstanceView, STATUSES_WORST_FIRST, type StatusCounts } from './registry.ts'
+import { type InstanceView, STATES_WORST_FIRST, type StateCounts } from './registry.ts'
+import type { ServiceEntry } from './use-services.ts'
 
 export interface ServiceListRowProps {
   readonly line: ServiceListLine
@@ -17,22 +18,24 @@ export interface ServiceListRowProps {
 
 export function ServiceListRow({ line, isSelected, keysHref, pageHref, onSelect }: ServiceListRowProps) {
   const choose = (): void => onSelect(line)
-  if (line.kind === 'empty') {
+  if (line.kind === 'note') {
+    const { instances, isWorker } = line.service
     return (
-      <li class="row nobody-left">
-        <span>
-          No instances are registered. <a href={keysHref}>Open in Keys</a>
-        </span>
+      <li class="row note">
+        <span title={line.text}>{line.text}</span>
+        {instances.length === 0 && !isWorker && <a href={keysHref}>Open in Keys</a>}
       </li>
     )
   }
   if (line.kind === 'service') {
-    const { name, counts } = line.service
+    const { name } = line.service
     return (
       <li class="service-line">
         <button type="button" class="service" aria-expanded={line.isOpen} onClick={choose}>
           <span class="name">{name}</span>
-          <StatusCountTags counts={counts} />
+          <span class="states">
+            <ServiceTags service={line.service} />
+          </span>
         </button>
         {pageHref !== undefined && (
           <a href={pageHref} aria-label={`Open ${name}`}>
@@ -52,11 +55,11 @@ interface InstanceRowProps {
 }
 
 export function InstanceRow({ instance, isSelected, onSelect }: InstanceRowProps) {
-  const { id, address, status, tags, since, reason } = instance
+  const { id, address, state, tags, since, reason } = instance
   return (
     <li>
       <button type="button" class="instance" aria-pressed={isSelected} onClick={onSelect}>
-        <StatusTag status={status} />
+        <StatusTag state={state} />
         <span class="id">{id}</span>
         <code>{address}</code>
         <span class="labels" title={reason}>
@@ -70,15 +73,28 @@ export function InstanceRow({ instance, isSelected, onSelect }: InstanceRowProps
   )
 }
 
-export function StatusCountTags({ counts }: { readonly counts: StatusCounts }) {
-  const present = STATUSES_WORST_FIRST.filter((status) => counts[status] > 0)
-  if (present.length === 0) return <span class="tag health bad">no instances</span>
+/** What needs attention comes first, because a narrow screen cuts off the last tags. */
+export function ServiceTags({
+  service: { items, instances, counts, copies, isWorker },
+}: {
+  readonly service: ServiceEntry
+}) {
+  const copiesText = `${formatInteger(copies)} ${copies === 1 ? 'copy' : 'copies'}`
   return (
     <>
-      {counts.passing + counts.warning === 0 && <span class="tag health bad">none passing</span>}
-      {present.map((status) => (
-        <StatusTag key={status} status={status} count={counts[status]} />
+      {items.map(({ topic, label, severity, text }) => (
+        <span key={topic} class={`tag health ${severity === 'critical' ? 'bad' : 'warn'}`} title={text}>
+          {label}
+        </span>
       ))}
+      {instances.length === 0 && <span class="tag health">{isWorker ? `worker, ${copiesText}` : 'no instances'}</span>}
+      <StateCountTags counts={counts} />
     </>
+  )
+}
+
+export function StateCountTags({ counts }: { readonly counts: StateCounts }) {
+  return STATES_WORST_FIRST.map((state) =>
+    counts[state] ? <StatusTag key={state} state={state} count={counts[state]} /> : null,
   )
 }

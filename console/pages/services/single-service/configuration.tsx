@@ -1,9 +1,13 @@
 /** Shows the keys at and below one configuration path of a service. Each links to the Keys page, where it can be changed. */
-import type { KeyNode } from '../../../api/keys.ts'
+import { useSignal } from '@preact/signals'
+import { type KeyNode, putKey } from '../../../api/keys.ts'
+import { describeWriteFailure } from '../../../api/messages.ts'
 import { formatInteger } from '../../../format.ts'
 import { Masked } from '../../../parts/masked.tsx'
-import { hrefOf } from '../../../state.ts'
-import { segmentsOf } from '../../keys/paths.ts'
+import { Notice } from '../../../parts/notice.tsx'
+import { mayWriteBelow } from '../../../permissions.ts'
+import { cluster, hrefOf } from '../../../state.ts'
+import { childOf, segmentsOf, validatePath } from '../../keys/paths.ts'
 import { useSubtree } from './use-subtree.ts'
 
 const KEYS_SHOWN_MAX = 100
@@ -14,13 +18,17 @@ export function Configuration({ path }: { readonly path: string }) {
   const keys = node === undefined ? [] : keysIn(node)
   if (keys.length === 0)
     return (
-      <p class="card quiet">
-        {node ? `There are no keys below ${path}, or only hidden ones.` : (errorMessage ?? 'Loading…')}
-      </p>
+      <div class="card service-part">
+        <p class="quiet">
+          {node ? `There are no keys below ${path}, or only hidden ones.` : (errorMessage ?? 'Loading…')}
+        </p>
+        {node && mayWriteBelow(path) && <FirstSetting path={path} />}
+      </div>
     )
   return (
     <div class="card">
       <a href={hrefOf('keys', segmentsOf(path))}>{path}</a>
+      {errorMessage !== undefined && <p class="quiet">These values may be out of date. {errorMessage}</p>}
       <table class="children" aria-label={path}>
         <thead>
           <tr>
@@ -51,6 +59,34 @@ export function Configuration({ path }: { readonly path: string }) {
         <p class="quiet">And {formatInteger(keys.length - KEYS_SHOWN_MAX)} more keys.</p>
       )}
     </div>
+  )
+}
+
+function FirstSetting({ path }: { readonly path: string }) {
+  const outcome = useSignal<{ readonly kind: 'good' | 'bad'; readonly text: string } | undefined>(undefined)
+  const add = async (event: SubmitEvent): Promise<void> => {
+    event.preventDefault()
+    const fields = new FormData(event.currentTarget as HTMLFormElement)
+    const names = segmentsOf(String(fields.get('name')).trim())
+    const key = names.reduce(childOf, path)
+    const write = () => putKey(cluster.value, key, { value: String(fields.get('value')), prevExist: 'false' })
+    const problem =
+      validatePath(names.length === 0 ? '' : key) ?? (await write().then(() => undefined, describeWriteFailure))
+    outcome.value = problem === undefined ? { kind: 'good', text: `Added ${key}.` } : { kind: 'bad', text: problem }
+  }
+  return (
+    <form class="bar" aria-label={`First setting in ${path}`} onSubmit={add}>
+      <label class="grows">
+        Name
+        <input name="name" required autocomplete="off" />
+      </label>
+      <label class="grows">
+        Value
+        <input name="value" autocomplete="off" />
+      </label>
+      <button type="submit">Add setting</button>
+      {outcome.value && <Notice kind={outcome.value.kind}>{outcome.value.text}</Notice>}
+    </form>
   )
 }
 

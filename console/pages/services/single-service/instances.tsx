@@ -1,31 +1,25 @@
 /** Lists the instances of one service, reusing the rows and the detail panel of the Services page. */
 import { useSignal } from '@preact/signals'
-import { metaDirectory, serviceDirectory } from '../../../../src/catalog/layouts/services.ts'
 import { multiColumnRowHeight, VirtualList } from '../../../parts/virtual-list.tsx'
 import { InstanceDetail } from '../detail.tsx'
-import { childValuesOf, type InstanceView, ServiceRegistry } from '../registry.ts'
-import { InstanceRow, StatusCountTags } from '../row.tsx'
-import { useSubtree } from './use-subtree.ts'
+import { noInstancesText, RECORDS_DENIED_TEXT } from '../lines.ts'
+import type { InstanceView } from '../registry.ts'
+import type { RegistrySync } from '../registry-sync.ts'
+import { InstanceRow, ServiceTags } from '../row.tsx'
+import type { ServiceEntry } from '../use-services.ts'
 
-const SERVICES = '/services'
-
-export function Instances({ name }: { readonly name: string }) {
-  const addresses = useSubtree(serviceDirectory(SERVICES, name))
-  const records = useSubtree(metaDirectory(SERVICES, name))
+export function Instances({
+  sync,
+  service,
+}: {
+  readonly sync: RegistrySync
+  readonly service: ServiceEntry | undefined
+}) {
+  sync.version.value
   const selected = useSignal<InstanceView | undefined>(undefined)
-  const isLoaded = [addresses, records].every(({ node, errorMessage }) => (node ?? errorMessage) !== undefined)
-  const registry = new ServiceRegistry(SERVICES)
-  if (isLoaded && addresses.node !== undefined) {
-    const keys = {
-      addresses: childValuesOf(addresses.node),
-      records: records.node ? childValuesOf(records.node) : new Map(),
-    }
-    registry.load(new Map([[name, keys]]))
-  }
-  const [service] = registry.services
   const instances = service?.instances ?? []
   const current = instances.find(({ id }) => id === selected.value?.id)
-  const errorMessage = addresses.errorMessage ?? records.errorMessage
+  const errorMessage = sync.errorMessage.value || (sync.loaded?.hidden.isDenied && RECORDS_DENIED_TEXT)
   const choose = (instance?: InstanceView) => () => {
     selected.value = instance
   }
@@ -33,10 +27,10 @@ export function Instances({ name }: { readonly name: string }) {
     <section class="service-part" aria-label="Instances">
       <div class="sums">
         <h2>Instances</h2>
-        {service !== undefined && <StatusCountTags counts={service.counts} />}
+        {service !== undefined && <ServiceTags service={service} />}
       </div>
-      {(errorMessage !== undefined || instances.length === 0) && (
-        <p class="card quiet">{errorMessage ?? (isLoaded ? 'No instances are registered.' : 'Loading…')}</p>
+      {(errorMessage || instances.length === 0) && (
+        <p class="card quiet">{errorMessage || (sync.loaded ? noInstancesText(service) : 'Loading…')}</p>
       )}
       {instances.length > 0 && (
         <div class="split">
@@ -54,9 +48,9 @@ export function Instances({ name }: { readonly name: string }) {
           {selected.value !== undefined && (
             <InstanceDetail
               key={selected.value.id}
-              directory={['services']}
-              instance={current ?? selected.value}
-              isRegistered={current !== undefined}
+              sync={sync}
+              selected={selected.value}
+              current={current}
               onClose={choose()}
             />
           )}

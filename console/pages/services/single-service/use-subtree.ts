@@ -11,7 +11,7 @@ import { pollWhileVisible } from '../../../api/polling.ts'
 import { cluster, loginVersion } from '../../../state.ts'
 
 export interface PolledSubtree {
-  /** Undefined until it has been read. A path that does not exist is an empty directory. */
+  /** Undefined until it has been read. A path that does not exist is an empty directory. It stays while the server is unreachable. */
   readonly node?: KeyNode
   readonly errorMessage?: string
 }
@@ -35,11 +35,11 @@ export function useSubtree(key: string): PolledSubtree {
         if (abortController.signal.aborted) return
         const status = error instanceof HttpApiError ? error.status : 0
         if (status === 404) subtree.value = { node: { key, dir: true, createdIndex: 0, modifiedIndex: 0 } }
-        else
-          subtree.value = {
-            errorMessage: status === 401 ? `You need a login that may read ${key}.` : describeError(error),
-          }
-        if (status === 401) abortController.abort()
+        else if (status !== 401) subtree.value = { ...subtree.value, errorMessage: describeError(error) }
+        else {
+          subtree.value = { errorMessage: `You need a login that may read ${key}.` }
+          abortController.abort()
+        }
       }
     }
     void pollWhileVisible(abortController.signal, poll, pauseMs)
