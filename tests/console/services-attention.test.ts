@@ -1,7 +1,7 @@
 /** Tests that the pages Cluster, Services and Service say of each service what `muster status` says. */
 import { expect, test } from 'vitest'
 import { ITEMS_MAX } from '../../src/attention/attention.ts'
-import { runMuster } from '../support/agent-process.ts'
+import { startMuster } from '../support/agent-process.ts'
 import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { patientClientOf } from '../support/odd-server.ts'
@@ -119,6 +119,8 @@ test('on a phone, a service whose instances are all critical shows its whole nam
 })
 
 async function statusItems(urls: readonly string[]): Promise<readonly { name: string; text: string }[]> {
-  const stdout = await runMuster(await scratchDir(), urls, ['status', '--json'])
-  return JSON.parse(stdout).attention.items
+  // Its exit status is not 0 while a member has an alarm.
+  const status = startMuster(await scratchDir(), urls, ['status', '--json'])
+  await status.exited
+  return JSON.parse(status.stdout).attention.items
 }

@@ -4,6 +4,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startServer } from '../../src/entry/server.ts'
 import { openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
+import { NODE } from '../support/child.ts'
+import { MUSTER } from '../support/commands.ts'
+import { isEtcdInstalled, startEtcd } from '../support/etcd.ts'
+import { startChild } from '../support/scratch.ts'
 import { freePort } from '../support/free-port.ts'
 import { patientClientOf } from '../support/odd-server.ts'
 import { startWithUsersOn } from '../support/users-on.ts'
@@ -106,3 +110,21 @@ async function expectOnlySecondInstance(pages: readonly Page[]): Promise<void> {
     await page.getByText('This page may be out of date').waitFor({ state: 'detached' })
   }
 }
+
+test.skipIf(!isEtcdInstalled())('with the real etcd, shows a crash, an expiry and a change of only a record', async () => {
+  const etcd = await startEtcd()
+  const client = patientClientOf([etcd.url])
+  for (const name of ['crashed', 'retired', 'slow']) await register(client, instanceOf(name))
+  const served = startChild(NODE, [MUSTER, 'console', '--no-open', '--endpoints', etcd.url, '--listen', `127.0.0.1:${await freePort()}`])
+  const [, url = ''] = await served.untilOutput(/^(http:\S+)\/muster\/console\/$/m)
+  const page = await openConsole(url, '#/services')
+  await page.getByText('3 passing').waitFor()
+  await register(client, instanceOf('expired', { ttl: 1 }))
+  await register(client, instanceOf('slow', { status: 'warning' }))
+  await crash(client, 'crashed')
+  await stopCleanly(client, 'retired')
+  await expect
+    .poll(() => serviceRows(page))
+    .toEqual(['crashed | down | 1 critical', 'expired | down | no instances', 'slow | 1 warning', 'retired | no instances'])
+  expect(await page.getByText('Not checked').count()).toBe(0)
+})

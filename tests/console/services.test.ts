@@ -59,7 +59,7 @@ test('a service whose last instance expires moves to the top without a reload', 
   await page.getByRole('region', { name: 'Last hour' }).getByText('expired', { exact: true }).waitFor()
   // Also for whoever comes later, by the history.
   await page.reload()
-  await page.getByText('1 expired').waitFor()
+  await page.getByText('1 expired, 2 registered').waitFor()
 })
 
 test('shows a status change that touches only the hidden _meta record of an instance', async () => {
