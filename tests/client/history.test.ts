@@ -3,15 +3,16 @@ import { expect, test } from 'vitest'
 import { ClientError } from '../../src/client/errors.ts'
 import type { Http } from '../../src/client/transport/http.ts'
 import { WatchedHistory } from '../../src/client/watch/history.ts'
+import { fetchQuorumPosition } from '../../src/client/watch/position.ts'
 
 const POLLED = { index: 48, events: [], clusterId: 'one' }
 
 /** A cluster that gives one answer to the question whether a server lags. */
-function cluster(answer: () => { readonly index: number; readonly clusterId: string }): Http {
-  return { request: async () => answer(), clusterGuard: { generation: 0 } } as unknown as Http
+function cluster(answer: () => { readonly index: number; readonly clusterId: string }) {
+  return () => fetchQuorumPosition({ request: async () => answer() } as unknown as Http, '/a', undefined)
 }
 
-function failing(retriable: boolean): Http {
+function failing(retriable: boolean) {
   return cluster(() => {
     throw new ClientError('MUSTER_CLIENT_BAD_ANSWER', 'no', { definite: true, retriable })
   })
@@ -28,20 +29,18 @@ test.each([
     await history.verify(
       POLLED,
       cluster(() => answer),
-      '/a',
-      undefined,
     ),
   ).toMatchObject({ kind })
 })
 
 test('assumes that the server lags if the quorum read is denied, and throws if it fails with a retriable error', async () => {
   const history = new WatchedHistory({ index: 50, clusterId: 'one' })
-  expect(await history.verify(POLLED, failing(false), '/a', undefined)).toEqual({ kind: 'lagging' })
-  await expect(history.verify(POLLED, failing(true), '/a', undefined)).rejects.toThrow(ClientError)
+  expect(await history.verify(POLLED, failing(false))).toEqual({ kind: 'lagging' })
+  await expect(history.verify(POLLED, failing(true))).rejects.toThrow(ClientError)
 })
 
 test('makes no quorum read when the server is not behind the watch', async () => {
   const history = new WatchedHistory({ index: 48, clusterId: 'one' })
-  expect(await history.verify(POLLED, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
-  expect(await history.verify({ ...POLLED, index: 0 }, failing(true), '/a', undefined)).toEqual({ kind: 'same' })
+  expect(await history.verify(POLLED, failing(true))).toEqual({ kind: 'same' })
+  expect(await history.verify({ ...POLLED, index: 0 }, failing(true))).toEqual({ kind: 'same' })
 })

@@ -3,12 +3,8 @@
  *
  * A store that has lost its data can come back with the same cluster id, which is derived from names, URLs and tokens, but with a reset
  * index. A watch on the old index would then get no events until the store passes it. A lagging server also shows a lower index, so a
- * linearizable read is used to distinguish the two cases.
+ * linearizable read is used to distinguish the two cases. This file imports nothing, because the console runs it too.
  */
-import { ClientError } from '../errors.ts'
-import type { EventJson } from '../keys/node.ts'
-import { keyTarget } from '../keys/target.ts'
-import type { Http } from '../transport/http.ts'
 
 /** A point in a cluster's history. */
 export interface Position {
@@ -59,15 +55,13 @@ export class WatchedHistory {
   /**
    * Checks a response against this history. If the server's index is too low, a linearizable read decides.
    *
-   * @throws ClientError (retriable) if no majority responds; the signal's reason.
+   * @param readLinearizably Resolves to undefined if that read is not allowed. The server is then assumed to lag.
    */
   async verify(
-    update: Position & { readonly events: readonly EventJson[] },
-    http: Http,
-    path: string,
-    signal: AbortSignal | undefined,
+    update: Position & { readonly events: readonly unknown[] },
+    readLinearizably: () => Promise<Position | undefined>,
+    generation = 0,
   ): Promise<HistoryCheckResult> {
-    const { generation } = http.clusterGuard
     const hasSwitchedCluster = generation !== this.#generation
     const gone = (now: Position): HistoryCheckResult => {
       this.#generation = generation
@@ -76,16 +70,10 @@ export class WatchedHistory {
     if (this.#isOtherCluster(update)) return gone(update)
     if (!hasSwitchedCluster && (update.events.length > 0 || !isBehind(update.index, this.#index)))
       return { kind: 'same' }
-    try {
-      const now = await http.request({ method: 'GET', target: keyTarget(path, { quorum: true }), signal })
-      return hasSwitchedCluster || this.#isOtherCluster(now) || isBehind(now.index, this.#index)
-        ? gone(now)
-        : { kind: 'lagging' }
-    } catch (error) {
-      // Without permission to read the path we cannot check, so assume that the server lags.
-      if (error instanceof ClientError && !error.retriable) return { kind: 'lagging' }
-      throw error
-    }
+    const now = await readLinearizably()
+    return now !== undefined && (hasSwitchedCluster || this.#isOtherCluster(now) || isBehind(now.index, this.#index))
+      ? gone(now)
+      : { kind: 'lagging' }
   }
 
   #isOtherCluster({ clusterId }: Position): boolean {

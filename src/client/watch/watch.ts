@@ -10,11 +10,11 @@ import { type ChangeJson, type EventJson, eventIndexOf, withoutMetadata } from '
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
 import { requireTimerMs } from '../options.ts'
-import { errorOf } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
 import { type Position, WatchedHistory } from './history.ts'
 import { POLL_MS_DEFAULT, pollOnce } from './poll.ts'
 import { PollTimeout } from './poll-timeout.ts'
+import { fetchPosition, fetchQuorumPosition } from './position.ts'
 import { NoStreams, type StreamOptions, streamOnce, type WatchUpdate } from './stream.ts'
 
 export { eventIndexOf }
@@ -115,7 +115,11 @@ export async function* watchBatches(
           await backOff(failures, watchEndedError())
           break
         }
-        const historyCheck = await history.verify(update, http, firstPath, signal)
+        const historyCheck = await history.verify(
+          update,
+          () => fetchQuorumPosition(http, firstPath, signal),
+          http.clusterGuard.generation,
+        )
         isServerLagging = historyCheck.kind === 'lagging'
         if (historyCheck.kind === 'gone') {
           history.restart(historyCheck.now)
@@ -180,14 +184,6 @@ function reportLag(http: Http, path: string, { events, index: storeIndex }: Watc
   if (http.settings.hooks.watchLag === undefined) return
   for (const index of events.map(eventIndexOf))
     http.callHook('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
-}
-
-/** The current store position, from a HEAD request that needs only read permission on the key. */
-async function fetchPosition(http: Http, path: string, signal: AbortSignal | undefined): Promise<Position> {
-  const response = await http.request({ method: 'HEAD', target: keyTarget(path, {}), signal })
-  const { status, index } = response
-  if (status !== 200 && status !== 404 && index === 0) throw errorOf(response)
-  return response
 }
 
 /**
