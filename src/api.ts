@@ -165,6 +165,12 @@ export const BUILT_IN_ROLES = {
   discovery: 'muster:discovery',
 } as const
 
+/** The names that work in a `/v2/auth` path. A user's name must also work in Basic authentication, where a colon ends it. */
+export const AUTH_NAMES = {
+  user: { pattern: '^(?!\\.\\.?$)[^/:]{1,256}$', rule: 'must have 1 to 256 characters, and no slash or colon' },
+  role: { pattern: '^(?!\\.\\.?$)[^/]{1,256}$', rule: 'must have 1 to 256 characters, and no slash' },
+} as const
+
 /** The desired users and roles, as sent to `/muster/v1/access`. */
 export interface AccessJson {
   readonly users: readonly { readonly user: string; readonly roles: readonly string[] }[]

@@ -1,10 +1,35 @@
 /**
- * Applies etcd's authorization rules to an authenticated user or a guest. All functions are pure.
+ * Applies etcd's authorization rules to an authenticated user or a guest. All functions are pure, and the console runs them too.
  *
  * Pattern matching is in `patterns.ts`, authentication in `logins.ts`, and request handling in `http/access/guard.ts`.
  */
 import { BUILT_IN_ROLES } from '../api.ts'
-import { type AuthRecords, GUEST, ROOT, type User } from './records.ts'
+import type { KeyPatterns, PatternSet } from './patterns.ts'
+
+/** The user that must exist before auth is enabled, and the role that has all permissions. */
+export const ROOT = 'root'
+/** The role of requests without credentials. */
+export const GUEST = 'guest'
+
+/** A role, as the API shows it. */
+export interface RoleJson {
+  readonly role: string
+  readonly permissions: { readonly kv: { readonly read: KeyPatterns; readonly write: KeyPatterns } }
+}
+
+export interface CompiledPermissions {
+  readonly read: PatternSet
+  readonly write: PatternSet
+}
+
+/** Where the rules look up roles: a member's `AuthRecords`, or the roles that the console has read. */
+export interface RoleSource {
+  compiledPermissions(role: string): CompiledPermissions | undefined
+}
+
+interface User {
+  readonly roles: readonly string[] | null
+}
 
 /** The parts of a key space request that authorization depends on. */
 export interface KeyAccessRequest {
@@ -16,7 +41,7 @@ export interface KeyAccessRequest {
 }
 
 /** Whether any of the user's roles allows the request. Unknown roles are skipped, and the guest role's permissions do not apply. */
-export function userMayAccess(records: AuthRecords, user: User, { key, write, recursive }: KeyAccessRequest): boolean {
+export function userMayAccess(records: RoleSource, user: User, { key, write, recursive }: KeyAccessRequest): boolean {
   if (user.roles === null) return false
   for (const name of user.roles) {
     if (name === ROOT) return true
@@ -29,7 +54,7 @@ export function userMayAccess(records: AuthRecords, user: User, { key, write, re
 }
 
 /** Whether a request without credentials is allowed. As in etcd, `recursive` requires no extra permission for guests. */
-export function guestMayAccess(records: AuthRecords, { key, write }: KeyAccessRequest): boolean {
+export function guestMayAccess(records: RoleSource, { key, write }: KeyAccessRequest): boolean {
   const rules = records.compiledPermissions(GUEST)
   return rules !== undefined && (write ? rules.write : rules.read).covers(key)
 }
@@ -42,13 +67,16 @@ export function isRoot(user: User): boolean {
 /** An operation reserved for root and one built-in role: taking backups, or viewing the clients and the command line. */
 export type Privilege = 'backup' | 'monitor'
 
-export function hasPrivilege(records: AuthRecords, user: User, privilege: Privilege): boolean {
+export function hasPrivilege(records: { isBuiltIn(role: string): boolean }, user: User, privilege: Privilege): boolean {
   const role = BUILT_IN_ROLES[privilege]
   return isRoot(user) || (user.roles?.includes(role) === true && records.isBuiltIn(role))
 }
 
 /** Whether any of the user's roles has a write pattern. Without a user, the guest role is checked. */
-export function mayWriteAnything(records: AuthRecords, user: User | undefined): boolean {
+export function mayWriteAnything(
+  records: { role(name: string): RoleJson | undefined },
+  user: User | undefined,
+): boolean {
   const roles = user === undefined ? [GUEST] : (user.roles ?? [])
   return roles.some((name) => name === ROOT || (records.role(name)?.permissions.kv.write?.length ?? 0) > 0)
 }

@@ -5,8 +5,9 @@
  */
 import type { AccessJson } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
+import { GUEST, ROOT } from './access.ts'
 import { type AuthDecision, type AuthRejection, acceptChange, RECORDS_MAX, refuse, refuseTooMany } from './decision.ts'
-import { type AuthRecords, GUEST, putRole, putUser, ROOT, sortedNames } from './records.ts'
+import { type AuthRecords, putRole, putUser, sortedNames } from './records.ts'
 import { refuseBuiltIn } from './roles.ts'
 import { refuseNestedServices } from './services.ts'
 import { revokeTokensOf } from './tokens.ts'

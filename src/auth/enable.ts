@@ -2,8 +2,9 @@
  * Decides requests to enable and disable authentication, with etcd's rules and messages. Pure.
  */
 import type { AuthPut } from '../store/commands/command.ts'
+import { GUEST, ROOT } from './access.ts'
 import { type AuthDecision, acceptChange, refuse } from './decision.ts'
-import { type AuthRecords, GUEST, GUEST_ROLE, putRole, putToken, putUser, ROOT } from './records.ts'
+import { type AuthRecords, GUEST_ROLE, putRole, putToken, putUser } from './records.ts'
 import { tokenIdOf } from './token-text.ts'
 
 /** PUT `/v2/auth/enable`. Requires the user root. Creates a guest role with full access if there is no guest role. */

@@ -4,8 +4,8 @@
  */
 import type { Fence } from '../store/commands/command.ts'
 import type { AuthKey } from '../store/tree/auth-table.ts'
-import { isRoot } from './access.ts'
-import { type AuthRecords, GUEST, type Token, type User } from './records.ts'
+import { GUEST, isRoot } from './access.ts'
+import type { AuthRecords, Token, User } from './records.ts'
 
 /**
  * Every log entry carries the role names. The writes of a user with more roles are fenced against any access change instead, and so are

@@ -4,9 +4,11 @@
  * `muster user passwd root --data-dir` writes a request file with the new password's hash, never the password. This module defines that
  * file, its expiry and the resulting change. The member picks the file up in `server/recovery/`.
  */
+
+import { ROOT } from './access.ts'
 import { type AuthDecision, acceptChange, refuseInStore } from './decision.ts'
 import { hashPassword } from './password.ts'
-import { type AuthRecords, putUser, ROOT } from './records.ts'
+import { type AuthRecords, putUser } from './records.ts'
 
 /** The request file, in the data directory next to the database. */
 export const RESET_REQUEST_FILE = 'root-password.json'

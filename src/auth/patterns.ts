@@ -1,7 +1,6 @@
 /**
  * Compiles a role's key patterns for fast matching, which every request of a user or guest needs. Pure.
  */
-import assert from 'node:assert'
 
 /** Key patterns. Null means that the list was never set, which clients can distinguish from an empty list. */
 export type KeyPatterns = readonly string[] | null
@@ -49,9 +48,7 @@ export class PatternSet {
     let high = prefixes.length
     while (low < high) {
       const middle = (low + high) >>> 1
-      const prefix = prefixes[middle]
-      assert(prefix !== undefined)
-      if (prefix <= key) low = middle + 1
+      if ((prefixes[middle] as string) <= key) low = middle + 1
       else high = middle
     }
     return low > 0 && key.startsWith(prefixes[low - 1] as string)

@@ -51,6 +51,16 @@ export async function userExists(client: AuthClient, user: string): Promise<bool
   }
 }
 
+/** Why a pattern will not match the keys that its author had in mind, or undefined if it looks right. */
+export function patternMistake(pattern: string): string | undefined {
+  const said = JSON.stringify(pattern)
+  if (!/^(\/|\*$)/.test(pattern)) return `${said} matches nothing: paths begin with "/"`
+  if (/[,;]\s*\/|\s\//.test(pattern)) return `${said} counts as one path: give each path separately`
+  if (/\*./.test(pattern)) return `${said} has a "*" that matches only itself: it is a wildcard only at the end`
+  if (/\/\/|\/\.\.?(\/|$)/.test(pattern)) return `${said} matches nothing: leave out "//", "." and ".."`
+  return undefined
+}
+
 /** Returns undefined if there is no such role. */
 export async function fetchRolePermissions(client: AuthClient, role: string): Promise<RolePermissions | undefined> {
   try {

@@ -4,13 +4,9 @@
 import { BUILT_IN_ROLES } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
 import type { AuthSection } from '../store/tree/auth-table.ts'
+import { type CompiledPermissions, GUEST, ROOT } from './access.ts'
 import { type KeyPatterns, PatternSet } from './patterns.ts'
 import type { AuthSource } from './ports.ts'
-
-/** The user that must exist before auth is enabled, and the role that has all permissions. */
-export const ROOT = 'root'
-/** The role of requests without credentials. */
-export const GUEST = 'guest'
 
 /** A role's permissions, in their JSON form. */
 export interface Permissions {
@@ -24,12 +20,6 @@ export interface Role {
   /** Empty `grant` and `revoke` objects from the request that created the role. etcd stores and returns them. */
   readonly grant?: Permissions
   readonly revoke?: Permissions
-}
-
-/** A role's permissions, compiled for matching. */
-export interface CompiledPermissions {
-  readonly read: PatternSet
-  readonly write: PatternSet
 }
 
 export interface User {

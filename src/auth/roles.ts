@@ -1,6 +1,8 @@
 /**
  * Decides PUT and DELETE requests for a role, with etcd's statuses and order of checks. Pure.
  */
+
+import { ROOT } from './access.ts'
 import {
   type AuthDecision,
   type AuthRejection,
@@ -11,7 +13,7 @@ import {
   refuseTooMany,
 } from './decision.ts'
 import type { KeyPatterns } from './patterns.ts'
-import { type AuthRecords, type Permissions, putRole, ROOT, type Role, sortedNames } from './records.ts'
+import { type AuthRecords, type Permissions, putRole, type Role, sortedNames } from './records.ts'
 
 /** The decoded body of a PUT. Omitted fields are undefined. */
 export interface RoleInput {

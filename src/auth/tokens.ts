@@ -5,9 +5,10 @@
  */
 import { TOKEN_PATTERN } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
+import { ROOT } from './access.ts'
 import { parseBasic } from './basic.ts'
 import { type AuthDecision, acceptChange, refuse } from './decision.ts'
-import { type AuthRecords, putToken, ROOT, type Token } from './records.ts'
+import { type AuthRecords, putToken, type Token } from './records.ts'
 import { hashToken, tokenIdOf } from './token-text.ts'
 
 /** At this limit, adding a token deletes all expired tokens. If none has expired, the new token is refused. */

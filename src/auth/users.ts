@@ -2,8 +2,9 @@
  * Decides PUT and DELETE requests for a user, with etcd's statuses and order of checks. Pure.
  */
 import { TOKEN_PATTERN } from '../api.ts'
+import { ROOT } from './access.ts'
 import { type AuthDecision, acceptChange, RECORDS_MAX, refuse, refuseInStore, refuseTooMany } from './decision.ts'
-import { type AuthRecords, putUser, ROOT, sortedNames, type User } from './records.ts'
+import { type AuthRecords, putUser, sortedNames, type User } from './records.ts'
 import { revokeTokensOf } from './tokens.ts'
 
 /** The decoded body of a PUT. Omitted lists are null. */

@@ -115,6 +115,14 @@ test('does not suggest https:// for a server that has already responded over htt
   expect(hintForError((await errorOf(client.get('/a'))).message)).toBeUndefined()
 })
 
+test('a grant of a pattern with a wildcard in its middle succeeds with a hint', async () => {
+  const { url } = await startRig()
+  await muster(url, '--no-sync role add r')
+  const { stdout, stderr } = await muster(url, '--no-sync role grant r --path /app/*/db --path /b/* --read')
+  expect(stdout).toBe('Role r updated\n')
+  expect(stderr).toMatch(/^muster: hint: "\/app\/\*\/db" has .* a wildcard only at the end\n$/)
+})
+
 test('a repeated list flag accumulates values, and a repeated single-value flag prints a warning', async () => {
   const { url } = await startRig()
   await muster(url, '--no-sync role add r')

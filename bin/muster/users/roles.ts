@@ -4,7 +4,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
-import { createRole, deleteRole } from '../../../src/auth/procedures.ts'
+import { createRole, deleteRole, patternMistake } from '../../../src/auth/procedures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collectRepeated } from '../cli/go-values.ts'
@@ -106,10 +106,10 @@ async function changePermissions(cmd: Command, verb: 'grant' | 'revoke'): Promis
   const dirPatterns = (flags.dir ?? [])
     .map((path) => path.replace(/\/$/, ''))
     .flatMap((path) => (path === '' ? ['/*'] : [path, `${path}/*`]))
-  const kv = permissionsOf(
-    flags,
-    [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...dirPatterns])].map(requireCanonicalPath),
-  )
+  const patterns = [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...dirPatterns])].map(requireCanonicalPath)
+  const kv = permissionsOf(flags, patterns)
+  // It is only a hint, because etcdctl accepts these patterns and a key may have such a name.
+  if (verb === 'grant') for (const pattern of patterns) printHint(patternMistake(pattern))
   const name = roleNameArg(cmd)
   await using api = await AuthApi.open(cmd)
   const before = await api.request('GET', ['roles', name])

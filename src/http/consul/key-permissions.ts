@@ -5,7 +5,8 @@
  * nor affect its index.
  */
 
-import { type AuthRecords, GUEST } from '../../auth/records.ts'
+import { GUEST } from '../../auth/access.ts'
+import type { AuthRecords } from '../../auth/records.ts'
 import type { Caller } from '../access/caller.ts'
 import { mayAccess } from '../access/key-authorizer.ts'
 import type { StoreView } from '../ports.ts'

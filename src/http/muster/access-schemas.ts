@@ -1,17 +1,13 @@
 /** The schemas of `/muster/v1/tokens` and `/muster/v1/access`. */
+import { AUTH_NAMES } from '../../api.ts'
 import { RECORDS_MAX } from '../../auth/decision.ts'
 import { closedObject, errorResponses, FLAG, integer, responseOf, TEXT } from '../routing/schema.ts'
 
 const TTL_SECONDS_MAX = 100 * 365 * 86_400
 const NOTE_CHARS_MAX = 200
 
-/** A user name must be usable in a `/v2/auth` path, and in Basic authentication, where a colon ends the name. */
-const USER = {
-  ...TEXT,
-  pattern: '^(?!\\.\\.?$)[^/:]{1,256}$',
-  $comment: 'must have 1 to 256 characters, and no slash or colon',
-}
-const ROLE = { ...TEXT, pattern: '^(?!\\.\\.?$)[^/]{1,256}$', $comment: 'must have 1 to 256 characters, and no slash' }
+const USER = { ...TEXT, pattern: AUTH_NAMES.user.pattern, $comment: AUTH_NAMES.user.rule }
+const ROLE = { ...TEXT, pattern: AUTH_NAMES.role.pattern, $comment: AUTH_NAMES.role.rule }
 const PATTERNS = {
   type: 'array',
   default: [],

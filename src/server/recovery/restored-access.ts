@@ -2,8 +2,10 @@
  * Determines who may log in after a restore. It plans the auth records to write, as the member's folder from `muster init` requires them,
  * and the notices for the operator.
  */
+
+import { GUEST } from '../../auth/access.ts'
 import { isOpenToGuests, putsToSecureCluster } from '../../auth/enable.ts'
-import { AuthRecords, GUEST } from '../../auth/records.ts'
+import { AuthRecords } from '../../auth/records.ts'
 import { tokenIdOf } from '../../auth/token-text.ts'
 import { hasExpired } from '../../auth/tokens.ts'
 import type { SnapshotContents } from '../../disk/backup/contents.ts'
