@@ -3,30 +3,55 @@
  *
  * The roles are unknown for a guest, who is prompted to log in when a request is refused, and on etcd, which does not report them.
  */
-import { computed, effect, signal } from '@preact/signals'
+import { computed, effect, signal, untracked } from '@preact/signals'
 import { groupsNamedIn } from '../src/attention/groups.ts'
+import { ROOT, type RoleJson } from '../src/auth/access.ts'
+import { isUnsupported } from './api/changes.ts'
 import { fetchJson } from './api/http.ts'
-import { type ApiRole, findUserGrant, ROOT } from './pages/users/access-check.ts'
+import { isAuthEnabled } from './api/login.ts'
+import { pollWhileVisible } from './api/polling.ts'
+import { ruleOf } from './pages/users/access-check.ts'
 import { cluster, isReadOnly, loginVersion, user } from './state.ts'
 
-/** The user's roles, or undefined if they are unknown. */
-const roles = signal<readonly ApiRole[] | undefined>(undefined)
+/** The API has no watch for users and roles. */
+const POLL_MS = 3000
 
+/** Whether authentication is enabled. */
+export const hasAuth = signal(false)
+/** The user's roles, or undefined if they are unknown. */
+const roles = signal<readonly RoleJson[] | undefined>(undefined)
+
+// This poll also finds a login that has ended, and so opens the login dialog in a tab that makes no other request.
 effect(() => {
-  loginVersion.value
-  const currentCluster = cluster.value
-  roles.value = user.value === undefined ? undefined : []
-  if (user.value === undefined) return
+  const target = cluster.value
+  let hasRoles = user.value !== undefined
+  roles.value = hasRoles ? [] : undefined
   const abortController = new AbortController()
-  const setRoles = (found: readonly ApiRole[] | undefined): void => {
-    if (!abortController.signal.aborted) roles.value = found
+  const { signal: stopped } = abortController
+  let shown: string | undefined
+  const read = async (): Promise<{ readonly enabled: boolean; readonly roles?: readonly RoleJson[] }> => {
+    try {
+      if (hasRoles) return await fetchJson(target, 'muster/v1/user', { signal: stopped })
+    } catch (error) {
+      if (!isUnsupported(error)) throw error
+      hasRoles = false
+    }
+    return { enabled: await isAuthEnabled(target) }
   }
-  fetchJson<{ readonly roles?: readonly ApiRole[] }>(currentCluster, 'muster/v1/user', {
-    signal: abortController.signal,
-  }).then(
-    (me) => setRoles(me.roles),
-    () => setRoles(undefined),
-  )
+  const poll = async (): Promise<void> => {
+    const found = await read().catch(() => undefined)
+    if (stopped.aborted) return
+    if (found === undefined && shown === undefined) roles.value = undefined
+    if (found === undefined) return
+    hasAuth.value = found.enabled
+    const text = JSON.stringify([found.enabled, found.roles])
+    // Pages start again with the new permissions, which would close a dialog that the user is working in.
+    if (text === shown || (shown !== undefined && document.querySelector('main dialog') !== null)) return
+    roles.value = found.roles
+    if (shown !== undefined) loginVersion.value += 1
+    shown = text
+  }
+  void untracked(() => pollWhileVisible(stopped, poll, () => POLL_MS))
   return () => abortController.abort()
 })
 
@@ -37,12 +62,13 @@ export function hasRoleOrRoot(...names: readonly string[]): boolean {
 /** Whether the user may change members, users and roles. */
 export const mayAdminister = computed(() => !isReadOnly.value && hasRoleOrRoot())
 
+const mayAccess = computed(() => roles.value && ruleOf(roles.value, false))
+
 /** @param recursive Whether everything below the key must be writable too. */
 export function mayWrite(key: string, recursive = false): boolean {
-  const ownRoles = roles.value
-  if (isReadOnly.value || ownRoles === undefined) return !isReadOnly.value
-  return [key, `${key}/`].some(
-    (candidate) => findUserGrant(ownRoles, { key: candidate, write: true, recursive }) !== undefined,
+  return (
+    !isReadOnly.value &&
+    [key, `${key}/`].some((each) => mayAccess.value?.({ key: each, write: true, recursive }) ?? true)
   )
 }
 

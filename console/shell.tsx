@@ -5,11 +5,12 @@
  */
 import { signal, useSignal, useSignalEffect } from '@preact/signals'
 import { Component, type ComponentChildren, type ComponentType } from 'preact'
-import { fetchJson, setLoginPrompt } from './api/http.ts'
-import { finishLoginPrompt, LoginDialog, pendingLogin, promptForLogin } from './parts/login.tsx'
+import { setLoginPrompt } from './api/http.ts'
+import { LoginDialog, pendingLogin, promptForLogin } from './parts/login.tsx'
 import { Notice } from './parts/notice.tsx'
 import { isStale, StaleWarning } from './parts/stale.tsx'
-import { cluster, clusters, hrefOf, isReadOnly, loginVersion, logOut, page, user } from './state.ts'
+import { hasAuth } from './permissions.ts'
+import { cluster, clusters, hrefOf, isReadOnly, logOut, page, user } from './state.ts'
 
 interface PageEntry {
   readonly name: string
@@ -101,33 +102,19 @@ export function Shell() {
 /** Shows the logged-in user and the login or logout button. Shows neither if the cluster has auth disabled. */
 function LoginStatus() {
   const isLoginOpen = useSignal(false)
-  const isAuthEnabled = useSignal(false)
-  useSignalEffect(() => {
-    loginVersion.value
-    const currentCluster = cluster.value
-    fetchJson<{ readonly enabled: boolean }>(currentCluster, 'v2/auth/enable').then(
-      ({ enabled }) => {
-        if (currentCluster === cluster.peek()) isAuthEnabled.value = enabled
-      },
-      () => {},
-    )
-  })
-  const close = (): void => {
-    // If requests were waiting for the login, the page continues with them. Otherwise it still shows the guest's data and must be
-    // remounted.
-    if (pendingLogin.value === undefined && user.value !== undefined) remountCount.value += 1
+  const close = (keepsPage: boolean): void => {
+    if (!keepsPage) remountCount.value += 1
     isLoginOpen.value = false
-    finishLoginPrompt()
   }
   return (
     <div class="who">
       {isReadOnly.value && <span class="tag">read-only</span>}
-      {user.value !== undefined && (
+      {user.value !== undefined && pendingLogin.value === undefined && (
         <button type="button" class="plain" onClick={logOut} title={`Log out ${user.value}`}>
           <span class="user">{user.value}</span>· log out
         </button>
       )}
-      {user.value === undefined && isAuthEnabled.value && (
+      {user.value === undefined && hasAuth.value && (
         <button
           type="button"
           class="plain"

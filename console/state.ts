@@ -21,7 +21,7 @@ addEventListener('hashchange', () => {
   hash.value = location.hash
 })
 
-/** Incremented at each login and logout, so that components which depend on permissions reload their data. */
+/** Incremented when the user or their permissions change, so that components which depend on permissions reload their data. */
 export const loginVersion = signal(0)
 
 const route = computed(() => {
@@ -43,9 +43,11 @@ export const user = computed(() => {
   return login === undefined ? undefined : userNameOf(login)
 })
 
+/** A new password or token of the same user reloads nothing, so that unsaved work stays. */
 export function logIn(login: string | undefined): void {
+  const isSameUser = login !== undefined && userNameOf(login) === user.value
   setLogin(cluster.value, login)
-  loginVersion.value += 1
+  if (!isSameUser) loginVersion.value += 1
 }
 
 /** Clears the login and reloads the page, which is the only sure way to discard all data loaded with that login. */

@@ -5,6 +5,9 @@
  * `parts/login.tsx`.
  */
 
+import type { Position } from '../../src/client/watch/history.ts'
+import { INCARNATION_HEADER } from '../../src/platform/cluster-identity.ts'
+
 /** A cluster that the console shows. */
 export interface ClusterTarget {
   readonly name: string
@@ -18,12 +21,22 @@ export function loginOf(cluster: ClusterTarget): string | undefined {
 }
 
 export function setLogin(cluster: ClusterTarget, login: string | undefined): void {
-  if (login === undefined) sessionStorage.removeItem(`muster login ${cluster.base}`)
-  else sessionStorage.setItem(`muster login ${cluster.base}`, login)
+  const item = `muster login ${cluster.base}`
+  if (login !== undefined) sessionStorage.setItem(item, login)
+  else for (const each of [item, proofItemOf(cluster)]) sessionStorage.removeItem(each)
 }
 
-/** Prompts the user to log in, and resolves to whether the user did. @param path The request that was refused without a login. */
-export type LoginPrompt = (cluster: ClusterTarget, path: string) => Promise<boolean>
+/** The session storage item with the request that proved a login on etcd. The login has ended when that request is refused. */
+export function proofItemOf(cluster: ClusterTarget): string {
+  return `muster login proof ${cluster.base}`
+}
+
+/**
+ * Prompts the user to log in if there is no login, or if it has ended. Resolves to whether there is a new login to retry with.
+ *
+ * @param path The request that was refused. @param login What it was sent with.
+ */
+export type LoginPrompt = (cluster: ClusterTarget, path: string, login: string | undefined) => Promise<boolean>
 
 let promptLogin: LoginPrompt = async () => false
 
@@ -41,7 +54,8 @@ export class HttpApiError extends Error {
   /** The `cause` field of the error, which is usually a key. */
   readonly causeText: string
   /** The store index at the time of the error. */
-  readonly index: number
+  index: number
+  clusterId = ''
   /** Whether this is a failed write that the cluster may have applied anyway, or may still apply. */
   mayBeApplied = false
   /** The `MUSTER_` code of a failed membership change. */
@@ -71,7 +85,7 @@ export interface ApiRequestOptions {
 }
 
 /**
- * Sends a request. If it is refused because there is no login, prompts for one and then retries.
+ * Sends a request. If it is refused because there is no valid login, prompts for one and then retries.
  *
  * @param path The path without a leading slash, such as `v2/keys/a?recursive=true`. @throws HttpApiError, or AbortError.
  */
@@ -85,13 +99,19 @@ export async function fetchApi(
   if (response.ok) return response
   if (isProxyLogin(response, options)) throw new HttpApiError(0, PROXY_LOGIN_MESSAGE)
   if (response.status !== UNAUTHORIZED) throw await errorOf(response, options)
-  if (login === undefined && (await promptLogin(cluster, path))) {
+  if (options.login === undefined && (await promptLogin(cluster, path, login))) {
     options.signal?.throwIfAborted()
     return fetchApi(cluster, path, options)
   }
-  const { code, causeText, index } = await errorOf(response, options)
-  const message = login === undefined ? 'This needs a login.' : `Permission denied for ${userNameOf(login)}.`
-  throw new HttpApiError(UNAUTHORIZED, message, code, causeText, index)
+  const message = login ? `Permission denied for ${userNameOf(login)}.` : 'This needs a login.'
+  throw Object.assign(await errorOf(response, options), { message })
+}
+
+/** The store index and the cluster id of a response. They are 0 and empty if it has none. */
+export function positionOf({ headers }: Response): Position {
+  // An emptied cluster keeps its id, but gets a new incarnation.
+  const clusterId = headers.get(INCARNATION_HEADER) ?? headers.get('X-Etcd-Cluster-Id') ?? ''
+  return { index: Number(headers.get('X-Etcd-Index')), clusterId }
 }
 
 /** A GET for `src/attention/`. It never prompts a guest to log in, because the page says what could not be read instead. */
@@ -188,6 +208,9 @@ export async function fetchJson<T>(cluster: ClusterTarget, path: string, options
 async function errorOf(response: Response, options: ApiRequestOptions): Promise<HttpApiError> {
   const text = await response.text().catch(() => '')
   const error = jsonError(response.status, text) ?? textError(response, text)
+  const { index, clusterId } = positionOf(response)
+  error.index ||= index
+  error.clusterId = clusterId
   error.mayBeApplied = isWrite(options) && response.status >= 500 && !NOT_APPLIED.test(text)
   return error
 }

@@ -1,8 +1,11 @@
 /**
  * API calls and types for reading, writing and watching keys through the v2 API. `http.ts` handles errors and logins.
  */
+import { type Position, WatchedHistory } from '../../src/client/watch/history.ts'
 import { pause } from '../../src/platform/backoff.ts'
-import { type ApiRequestOptions, type ClusterTarget, fetchApi, fetchJson, HttpApiError } from './http.ts'
+import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf } from './http.ts'
+import { isPermissionDenied } from './messages.ts'
+import { waitUntilVisible } from './polling.ts'
 
 /** A key, or a directory with the requested children. */
 export interface KeyNode {
@@ -43,7 +46,7 @@ export async function getKey(
 ): Promise<{ readonly node: KeyNode; readonly index: number }> {
   const response = await fetchApi(cluster, keyPath(key, query), { signal })
   const { node } = (await response.json()) as KeyEvent
-  return { node: { ...node, key: node.key ?? '/' }, index: Number(response.headers.get('X-Etcd-Index')) }
+  return { node: { ...node, key: node.key ?? '/' }, index: positionOf(response).index }
 }
 
 /** @param form Fields of the v2 API: `value`, `ttl`, `prevIndex`, `prevExist`, `dir`, `refresh`. */
@@ -65,57 +68,119 @@ export interface FollowKeysOptions {
   readonly fromIndex?: number | undefined
   /** Stops the watch. */
   readonly signal: AbortSignal
-  readonly onEvent: (event: KeyEvent) => void
-  /** Called when events were missed because they are no longer in the history. The watch continues from the current index. */
-  readonly onGap?: () => void
+  /** `isPast` is true for an event that happened before the connection was opened. */
+  readonly onEvent: (event: KeyEvent, isPast: boolean) => void
+  /** Called with the index up to which all events have been delivered. */
+  readonly onProgress?: (index: number) => void
+  /** Called when the caller has to read its keys again. */
+  readonly onGap?: (gap: WatchGap) => void
   /** Called with whether the server is currently reachable. */
   readonly onConnection?: (isConnected: boolean) => void
 }
 
+/**
+ * - `cleared`: the history no longer has the next events. The watch continues from the current index.
+ * - `replaced`: the store was emptied or restored, so its index may be lower than before. The watch continues from the current index.
+ * - `reconnected`: the watch continues where it was. But an emptied etcd that has passed its old index looks just the same.
+ */
+export type WatchGap = 'cleared' | 'replaced' | 'reconnected'
+
 /** The delay between connection attempts. */
 const RETRY_MS = 1000
+/** Three heartbeats of muster's stream. A machine that loses power never closes its connections. */
+const SILENT_MS_MAX = 15_000
 const EVENT_INDEX_CLEARED = 401
 
 /**
- * Watches a path recursively until the signal is aborted. It reconnects after a lost connection instead of rejecting.
+ * Watches a path recursively until the signal is aborted. It reconnects after a lost connection, and rejects only if it is denied.
  *
  * A hidden tab closes its connection and catches up later, because browsers allow at most six connections to a server across all tabs.
  */
 export async function followKeys(cluster: ClusterTarget, path: string, options: FollowKeysOptions): Promise<void> {
-  const { signal, onEvent, onGap, onConnection } = options
+  const { signal, onEvent, onProgress, onGap, onConnection } = options
   let nextIndex = options.fromIndex
+  let isResuming = false
+  const history = new WatchedHistory({ index: (nextIndex ?? 1) - 1, clusterId: '' })
+  const skipTo = (position: Position, gap: WatchGap): void => {
+    // Any listing from now on is at least as new as this index, so no event falls between the listing and the watch.
+    history.restart(position)
+    nextIndex = position.index + 1
+    isResuming = false
+    onGap?.(gap)
+  }
   while (!signal.aborted) {
     await waitUntilVisible(signal)
-    const hiddenController = new AbortController()
-    const abortIfHidden = (): void => {
-      if (document.hidden && nextIndex !== undefined) hiddenController.abort()
+    const connection = new AbortController()
+    const connected = AbortSignal.any([signal, connection.signal])
+    const closeIfHidden = (): void => {
+      if (document.hidden && nextIndex !== undefined) connection.abort()
     }
-    document.addEventListener('visibilitychange', abortIfHidden)
+    document.addEventListener('visibilitychange', closeIfHidden, { signal: connected })
+    let silence: ReturnType<typeof setTimeout> | undefined
     try {
-      const response = await openEvents(cluster, path, nextIndex, AbortSignal.any([signal, hiddenController.signal]))
-      nextIndex ??= Number(response.headers.get('X-Etcd-Index')) + 1
+      const response = await openEvents(cluster, path, nextIndex, connected)
+      const start = positionOf(response)
+      const check = await history.verify({ ...start, events: [] }, () => readQuorumPosition(cluster, path, connected))
+      if (check.kind === 'gone') {
+        skipTo(check.now, 'replaced')
+        continue
+      }
+      if (check.kind === 'lagging') throw new HttpApiError(0, 'This member is behind the others.')
+      history.observe(start)
+      nextIndex ??= start.index + 1
       onConnection?.(true)
+      if (isResuming) onGap?.('reconnected')
+      isResuming = true
       for await (const line of readLines(response)) {
         const message = JSON.parse(line) as KeyEvent | { readonly index: number; readonly events: readonly KeyEvent[] }
-        for (const event of 'events' in message ? message.events : [message]) onEvent(event)
-        nextIndex = Math.max(nextIndex, ('events' in message ? message.index : message.node.modifiedIndex) + 1)
+        const { index, events } =
+          'events' in message ? message : { index: message.node.modifiedIndex, events: [message] }
+        for (const event of events) if (!signal.aborted) onEvent(event, event.node.modifiedIndex <= start.index)
+        signal.throwIfAborted()
+        history.observe({ ...start, index })
+        nextIndex = Math.max(nextIndex, index + 1)
+        onProgress?.(nextIndex - 1)
+        clearTimeout(silence)
+        // A v2 watch has no heartbeats. And etcd sends nothing more on a watch that it has answered from its history.
+        if ('events' in message) silence = setTimeout(() => connection.abort(), SILENT_MS_MAX)
+        else if (index <= start.index) {
+          isResuming = false
+          break
+        }
       }
+      if (!isResuming) continue
     } catch (error) {
-      if (signal.aborted) return
-      if (hiddenController.signal.aborted) continue
-      if (!(error instanceof HttpApiError)) onConnection?.(false)
-      else if (error.code === EVENT_INDEX_CLEARED) {
-        // Any listing from now on is at least as new as this index, so no event falls between the listing and the watch.
-        nextIndex = error.index + 1
-        onGap?.()
+      if (signal.aborted || document.hidden) continue
+      if (oldestIndexOf(error) !== undefined) {
+        skipTo(error as HttpApiError, 'cleared')
         continue
-      } else if (error.status === 401 || error.status === 403) throw error
-      else onConnection?.(false)
+      }
+      if (isPermissionDenied(error)) throw error
+      onConnection?.(false)
     } finally {
-      document.removeEventListener('visibilitychange', abortIfHidden)
+      clearTimeout(silence)
+      connection.abort()
     }
     await pause(RETRY_MS, signal)
   }
+}
+
+/** The position that a majority confirms. Whoever may watch a directory may also read it with a trailing slash. */
+async function readQuorumPosition(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Position> {
+  try {
+    const response = await fetchApi(cluster, keyPath(path.replace(/\/?$/, '/'), { quorum: 'true' }), { signal })
+    await response.body?.cancel()
+    return positionOf(response)
+  } catch (error) {
+    if (error instanceof HttpApiError && error.status < 500 && error.index > 0) return error
+    throw error
+  }
+}
+
+/** If a watch has failed because its index is too old: the oldest index in the history. The error has it as `[OLDEST/REQUESTED]`. */
+export function oldestIndexOf(error: unknown): number | undefined {
+  if (!(error instanceof HttpApiError) || error.code !== EVENT_INDEX_CLEARED) return undefined
+  return Number(/\[(\d+)\//.exec(error.causeText)?.[1] ?? error.index + 1)
 }
 
 /** The replay ends after this long without an event, because the last matching event may be older than the store index. */
@@ -134,46 +199,32 @@ export async function replayHistory(
   onEvent: (event: KeyEvent) => void,
   lastIndex = Number.POSITIVE_INFINITY,
 ): Promise<number> {
-  const abortController = new AbortController()
-  const combinedSignal = AbortSignal.any([signal, abortController.signal])
-  const { response, oldestIndex } = await openOldestWatch(cluster, path, combinedSignal)
-  const endIndex = Math.min(lastIndex, Number(response.headers.get('X-Etcd-Index')))
-  const finish = (): void => abortController.abort()
-  let quietTimer = setTimeout(finish, HISTORY_QUIET_MS)
-  try {
-    for await (const line of readLines(response)) {
-      clearTimeout(quietTimer)
+  let oldestIndex = 1
+  for (let nextIndex = 1, endIndex = lastIndex; nextIndex <= endIndex;) {
+    const quiet = new AbortController()
+    let quietTimer: ReturnType<typeof setTimeout> | undefined
+    try {
+      const response = await openWatch(cluster, path, nextIndex, AbortSignal.any([signal, quiet.signal]))
+      quietTimer = setTimeout(() => quiet.abort(), HISTORY_QUIET_MS)
+      endIndex = Math.min(endIndex, positionOf(response).index)
+      // etcd sends only one past event to each watch.
+      const { value: line } = await readLines(response).next()
+      if (line === undefined) throw new HttpApiError(0, 'The server ended the replay.')
       const event = JSON.parse(line) as KeyEvent
       if (event.node.modifiedIndex <= endIndex) onEvent(event)
-      if (event.node.modifiedIndex >= endIndex) break
-      quietTimer = setTimeout(finish, HISTORY_QUIET_MS)
+      nextIndex = event.node.modifiedIndex + 1
+    } catch (error) {
+      if (quiet.signal.aborted && !signal.aborted) break
+      // A busy store may have dropped that index too by the time of the retry. Each error reports a newer one.
+      oldestIndex = oldestIndexOf(error) ?? 0
+      if (oldestIndex <= nextIndex) throw error
+      nextIndex = oldestIndex
+    } finally {
+      clearTimeout(quietTimer)
+      quiet.abort()
     }
-  } catch (error) {
-    if (signal.aborted || !abortController.signal.aborted) throw error
-  } finally {
-    clearTimeout(quietTimer)
-    finish()
   }
   return oldestIndex
-}
-
-/** Opens a watch from the oldest index in the history. The error for an older index reports it as `[OLDEST/REQUESTED]`. */
-async function openOldestWatch(
-  cluster: ClusterTarget,
-  path: string,
-  signal: AbortSignal,
-): Promise<{ readonly response: Response; readonly oldestIndex: number }> {
-  for (let oldestIndex = 1; ;) {
-    try {
-      return { response: await openWatch(cluster, path, oldestIndex, signal), oldestIndex }
-    } catch (error) {
-      const match =
-        error instanceof HttpApiError && error.code === EVENT_INDEX_CLEARED && /\[(\d+)\//.exec(error.causeText)
-      // A busy store may have dropped that index too by the time of the retry. Each error reports a newer one.
-      if (!match || Number(match[1]) <= oldestIndex) throw error
-      oldestIndex = Number(match[1])
-    }
-  }
 }
 
 /** The clusters that have responded with 404 to muster's events endpoint. */
@@ -207,21 +258,6 @@ function openWatch(
   return fetchApi(cluster, keyPath(path, { wait: 'true', stream: 'true', recursive: 'true', ...since }), { signal })
 }
 
-/** Resolves when the tab is visible or the signal is aborted. */
-function waitUntilVisible(signal: AbortSignal): Promise<void> {
-  if (!document.hidden) return Promise.resolve()
-  const done = new AbortController()
-  return new Promise((resolve) => {
-    const check = (): void => {
-      if (document.hidden && !signal.aborted) return
-      done.abort()
-      resolve()
-    }
-    document.addEventListener('visibilitychange', check, { signal: done.signal })
-    signal.addEventListener('abort', check, { signal: done.signal })
-  })
-}
-
 async function* readLines(response: Response): AsyncGenerator<string> {
   if (response.body === null) return
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
@@ -234,5 +270,3 @@ async function* readLines(response: Response): AsyncGenerator<string> {
     for (const part of parts) if (part !== '') yield part
   }
 }
-
-export type { ApiRequestOptions }

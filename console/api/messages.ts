@@ -18,10 +18,9 @@ export function codeOf(error: unknown): number {
   return error instanceof HttpApiError ? error.code : 0
 }
 
-/** Whether the error is an authentication or authorization failure. */
+/** Whether the login is missing or lacks a permission. A 403 is something else: a request that is refused to every user. */
 export function isPermissionDenied(error: unknown): boolean {
-  if (!(error instanceof HttpApiError)) return false
-  return error.code === V2ErrorCode.unauthorized || (error.code === 0 && (error.status === 401 || error.status === 403))
+  return error instanceof HttpApiError && (error.code === V2ErrorCode.unauthorized || error.status === 401)
 }
 
 export function describeError(error: unknown): string {

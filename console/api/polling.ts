@@ -24,12 +24,13 @@ export async function pollWhileVisible(
   }
 }
 
-function waitUntilVisible(signal: AbortSignal): Promise<void> {
-  if (document.visibilityState === 'visible') return Promise.resolve()
+/** Resolves when the tab is visible or the signal is aborted. */
+export function waitUntilVisible(signal: AbortSignal): Promise<void> {
+  if (!document.hidden || signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {
     const abortController = new AbortController()
     const check = (): void => {
-      if (document.visibilityState !== 'visible' && !signal.aborted) return
+      if (document.hidden && !signal.aborted) return
       abortController.abort()
       resolve()
     }

@@ -1,23 +1,18 @@
-/**
- * The login dialog. It uses the API's own authentication, so a user has the same permissions in the console as with curl.
- *
- * etcd has no endpoint that verifies a login, and it responds to a wrong password the same way as to a missing permission. On etcd, a login
- * therefore counts as valid if it can read its own user or any of a few paths.
- */
+/** The login dialog. It uses the API's own authentication, so a user has the same permissions in the console as with curl. */
 
-import { signal, useSignal } from '@preact/signals'
-import { type ClusterTarget, fetchApi, HttpApiError, loginOf, userNameOf } from '../api/http.ts'
-import { keyPath } from '../api/keys.ts'
-import { cluster, clusters, logIn, page } from '../state.ts'
+import { effect, signal, useSignal } from '@preact/signals'
+import { type ClusterTarget, HttpApiError, loginOf, userNameOf } from '../api/http.ts'
+import { hasEnded, verifyLogin } from '../api/login.ts'
+import { cluster, clusters, logIn, page, user } from '../state.ts'
 import { closeDialog, Dialog, DialogButtons } from './dialog.tsx'
 import { Notice } from './notice.tsx'
 
 interface PendingLogin {
-  readonly base: string
   /** The path of the refused request, which can be used to test the login. */
   readonly path: string
-  readonly result: Promise<boolean>
-  settle(isLoggedIn: boolean): void
+  /** The login that is no longer valid, if there was one. */
+  readonly ended: string | undefined
+  readonly result: PromiseWithResolvers<boolean>
 }
 
 /** The login that refused requests are waiting for, or undefined if none are waiting. */
@@ -25,38 +20,49 @@ export const pendingLogin = signal<PendingLogin | undefined>(undefined)
 /** The page on which the user dismissed the dialog. It does not open automatically there again. */
 let dismissedPage = ''
 
+// The requests that wait belong to the cluster that was selected.
+effect(() => {
+  cluster.value
+  pendingLogin.peek()?.result.resolve(false)
+  pendingLogin.value = undefined
+})
+
 /** Opens the login dialog for a request that needs a login. See `setLoginPrompt`. */
-export function promptForLogin(target: ClusterTarget, path: string): Promise<boolean> {
-  if (loginOf(target) !== undefined) return Promise.resolve(true)
-  if (target.base !== cluster.value.base || dismissedPage === currentPageId()) return Promise.resolve(false)
-  if (pendingLogin.value?.base === target.base) return pendingLogin.value.result
-  const { promise, resolve } = withResolvers<boolean>()
-  pendingLogin.value = { base: target.base, path, result: promise, settle: resolve }
-  return promise
+export async function promptForLogin(
+  target: ClusterTarget,
+  path: string,
+  refused: string | undefined,
+): Promise<boolean> {
+  if (refused !== undefined && pendingLogin.value === undefined && !(await hasEnded(target, refused))) return false
+  const current = loginOf(target)
+  if (current !== refused) return current !== undefined
+  if (target.base !== cluster.value.base || (refused === undefined && dismissedPage === currentPageId())) return false
+  pendingLogin.value ??= { path, ended: refused, result: Promise.withResolvers() }
+  return pendingLogin.value.result.promise
 }
 
-/** Resumes the waiting requests, with or without a login, after the dialog has closed. */
-export function finishLoginPrompt(): void {
-  const isLoggedIn = loginOf(cluster.value) !== undefined
-  if (!isLoggedIn) dismissedPage = currentPageId()
-  pendingLogin.value?.settle(isLoggedIn)
+/** Resumes the waiting requests, with or without a login. */
+function finishLoginPrompt(isLoggedIn: boolean): void {
+  const pending = pendingLogin.value
   pendingLogin.value = undefined
+  if (!isLoggedIn) dismissedPage = currentPageId()
+  if (!isLoggedIn && pending?.ended !== undefined) logIn(undefined)
+  pending?.result.resolve(isLoggedIn)
 }
 
 function currentPageId(): string {
   return `${cluster.value.base} ${page.value}`
 }
 
-/** `Promise.withResolvers`, which browsers of 2024 may lack. */
-function withResolvers<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
-  let resolve: (value: T) => void = () => {}
-  const promise = new Promise<T>((done) => {
-    resolve = done
-  })
-  return { promise, resolve }
-}
-
-export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
+/** @param onClose Called with whether the page can keep what it shows: its requests were waiting, or the user is still the same. */
+export function LoginDialog({ onClose }: { readonly onClose: (keepsPage: boolean) => void }) {
+  const isLoggedIn = useSignal(false)
+  const ended = pendingLogin.value?.ended
+  const close = (): void => {
+    const isWaiting = pendingLogin.value !== undefined
+    finishLoginPrompt(isLoggedIn.value)
+    onClose(ended === undefined ? isWaiting || !isLoggedIn.value : user.value === userNameOf(ended))
+  }
   const errorMessage = useSignal('')
   const isBusy = useSignal(false)
   const showsPathField = useSignal(false)
@@ -69,9 +75,10 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
     const path = String(fields.get('path') ?? '')
     isBusy.value = true
     try {
-      const outcome = await verifyLogin(cluster.value, login, path)
+      const outcome = await verifyLogin(cluster.value, login, path, pendingLogin.value?.path ?? '')
       if (outcome === 'right') {
         logIn(login)
+        isLoggedIn.value = true
         closeDialog(form)
         return
       }
@@ -85,11 +92,25 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
   }
   const title = clusters.value.length > 1 ? `Log in to ${cluster.value.name}` : 'Log in'
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={title} onClose={close}>
       <form class="login" onSubmit={submit}>
-        {pendingLogin.value !== undefined && <p class="quiet">This page needs a login.</p>}
+        {ended === undefined && pendingLogin.value !== undefined && <p class="quiet">This page needs a login.</p>}
+        {ended !== undefined && (
+          <Notice kind="warn">
+            Your login has ended: its token or password is no longer valid. Log in again to continue where you were.
+          </Notice>
+        )}
         <label>
-          User <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required autofocus />
+          User{' '}
+          <input
+            name="user"
+            defaultValue={userNameOf(ended ?? '')}
+            autocomplete="username"
+            autocapitalize="none"
+            spellcheck={false}
+            required
+            autofocus
+          />
         </label>
         <label>
           Password{' '}
@@ -120,47 +141,3 @@ const LOGIN_ERRORS = {
   refused: 'The user or the password is wrong.',
   'refused there': 'The user or the password is wrong, or this user may not read that path.',
 } as const
-
-/** @param path A path that the user claims to be allowed to read, or an empty string. */
-async function verifyLogin(
-  target: ClusterTarget,
-  login: string,
-  path: string,
-): Promise<'right' | 'no users' | 'wrong' | 'refused'> {
-  const { enabled } = (await (await fetchApi(target, 'v2/auth/enable')).json()) as { readonly enabled: boolean }
-  if (!enabled) return 'no users'
-  try {
-    await fetchApi(target, 'muster/v1/user', { login })
-    return 'right'
-  } catch (error) {
-    if (!(error instanceof HttpApiError) || (error.status !== 401 && error.status !== 404)) throw error
-    if (error.status === 401) return 'wrong'
-  }
-  const apiPaths = [
-    `v2/auth/users/${encodeURIComponent(userNameOf(login))}`,
-    ...keysToTry(path).map((key) => keyPath(key)),
-  ]
-  const refusedPath = pendingLogin.value?.path ?? ''
-  if (refusedPath.startsWith('v2/keys')) apiPaths.push(refusedPath.replace(/\?.*/s, ''))
-  for (const apiPath of new Set(apiPaths)) if (await canAccess(target, apiPath, login)) return 'right'
-  return 'refused'
-}
-
-/** Also tries the path with a trailing slash, because a pattern such as `/services/*` matches `/services/` but not `/services`. */
-function keysToTry(path: string): readonly string[] {
-  const key = `/${path.trim().replace(/\*$/, '').replace(/^\/+/, '')}`
-  return key.endsWith('/') ? [key] : [key, `${key}/`]
-}
-
-async function canAccess(target: ClusterTarget, apiPath: string, login: string): Promise<boolean> {
-  try {
-    const isKey = apiPath.startsWith('v2/keys')
-    const response = await fetchApi(target, apiPath, { method: isKey ? 'HEAD' : 'GET', login })
-    await response.body?.cancel()
-    return true
-  } catch (error) {
-    if (!(error instanceof HttpApiError) || error.status === 0 || error.status >= 500) throw error
-    // A 404 means that the request was authorized and the key does not exist.
-    return error.status === 404
-  }
-}

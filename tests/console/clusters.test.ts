@@ -5,18 +5,9 @@
 import { expect, test } from 'vitest'
 import { etcdctlVersion, startEtcdLike } from '../clients/etcd-servers.ts'
 import { goTo, openConsole } from '../support/browser.ts'
-import { NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
-import { MUSTER } from '../support/commands.ts'
-import { startChild } from '../support/scratch.ts'
+import { serveConsole } from './proxies-rig.ts'
 import { ask, startWithUsers } from './users-rig.ts'
-
-/** @returns its URL without a path. */
-async function serveConsole(...words: readonly string[]): Promise<string> {
-  const child = startChild(NODE, [MUSTER, 'console', '--no-open', ...words])
-  const [, url = ''] = await child.untilOutput(/^(http:\S+)\/muster\/console\/$/m)
-  return url
-}
 
 test('keeps a separate login for each cluster, and puts the selected cluster in the URL', async () => {
   const one = await startWithUsers('first', 'a')
@@ -59,12 +50,17 @@ test.skipIf(etcdctlVersion() === undefined)(
       cluster: undefined,
     })
     const url = await serveConsole('--listen', ':0', '--endpoints', etcd)
+    const put = (value: string) => ask(etcd, 'PUT', '/v2/keys/seen', '', { value })
+    for (const value of ['first value', 'second value', 'third value']) await put(value)
     const page = await openConsole(url, '#/live')
-    await page.getByRole('heading', { name: 'Live' }).waitFor()
-    // A change from before the watch began is not shown.
-    const seen = page.getByText('/seen/as-it-happens')
-    for (let n = 0; (await seen.count()) === 0; n += 1)
-      await ask(etcd, 'PUT', '/v2/keys/seen/as-it-happens', '', { value: `${n}` })
+    await page.getByText('3 events loaded').waitFor()
+    await put('as it happens')
+    await page.getByText('as it happens').waitFor()
+    await page.goto(`${url}/muster/console/#/keys/seen`)
+    await page.getByRole('button', { name: 'Changes' }).click()
+    await expect
+      .poll(() => page.getByRole('button', { name: 'Restore this value' }).count(), { timeout: 30_000 })
+      .toBe(3)
 
     await goTo(page, 'Users')
     await page.getByRole('button', { name: 'Enable' }).click()

@@ -1,9 +1,10 @@
 /** Tests the Live page: event labels, pausing without losing events, and member restarts. */
 import type { Page } from 'playwright-core'
-import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { goTo, openConsole } from '../support/browser.ts'
 import { type Cluster, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
+import { TcpProxy } from '../support/tcp-proxy.ts'
 
 /** Requests that are under way at once. */
 const WRITERS = 32
@@ -63,7 +64,7 @@ test('resuming after a pause shows every event that was written during the pause
   await kept(page, 1_200)
   await page.getByLabel('Filter by key').fill('/n/0777')
   await row(page, /n\/0777/).waitFor()
-  expect(await page.getByText(/events (are missing|were missed)/).count()).toBe(0)
+  expect(await page.getByText(/events (are missing|may have been missed)/).count()).toBe(0)
 })
 
 test('scrolling down pauses the list, and a hidden tab catches up when it becomes visible', async () => {
@@ -94,7 +95,7 @@ test('reports the number of missed events when a pause outlasts the history, and
   await page.getByRole('button', { name: 'Pause' }).click()
   await write(cluster, url, '/n', 10, 150)
   await page.getByRole('button', { name: 'Resume' }).click()
-  await page.getByText('Up to 40 events were missed').waitFor()
+  await page.getByText('Up to 40 events may have been missed').waitFor()
   await page.getByLabel('Filter by key').fill('/n/0149')
   const shown = await page.getByRole('list', { name: 'Events' }).getByRole('listitem').allInnerTexts()
   expect(shown.at(-1)).toBe('Up to 40 events are missing here')
@@ -103,6 +104,44 @@ test('reports the number of missed events when a pause outlasts the history, and
   await page.getByText(`history begins at index ${Math.max(...newest) - 99}`).waitFor()
   await page.getByRole('button', { name: 'Start from oldest' }).click()
   await kept(page, 100)
+})
+
+test('a quiet directory misses nothing, however many writes pass elsewhere before or during a pause', async () => {
+  const cluster = await startCluster({ members: 1, args: ['--event-history', '100'] })
+  const { page, url } = await openLive(cluster, '#/live/quiet')
+  await write(cluster, url, '/busy', 0, 150)
+  await page.getByRole('button', { name: 'Pause' }).click()
+  await write(cluster, url, '/busy', 0, 150)
+  await write(cluster, url, '/quiet', 0, 1)
+  await untilUnwatched(cluster, url)
+  await page.getByRole('button', { name: 'Resume' }).click()
+  await row(page, /quiet\/0000/).waitFor()
+  expect(await page.getByText(/missing|missed/).count()).toBe(0)
+})
+
+test('a connection that falls silent is replaced, and the events since then keep their own time', async () => {
+  const cluster = await startCluster({ members: 1 })
+  const [member] = cluster.members
+  const network = await new TcpProxy(() => member.spec.clientPort).listen()
+  onTestFinished(() => network.close())
+  const page = await openConsole(network.url, '#/users')
+  await page.clock.install()
+  await goTo(page, 'Live')
+  await write(cluster, member.url, '/before', 0, 1)
+  await row(page, /\/before/).waitFor()
+
+  network.stall()
+  await write(cluster, member.url, '/offline', 0, 1)
+  const writtenMs = Date.now()
+  const reconnected = page.waitForRequest(/v1\/events/)
+  await page.clock.fastForward('01:00:00')
+  await reconnected
+  network.resume()
+  await row(page, /\/offline/).click()
+  const shown = await row(page, /\/offline/)
+    .locator('time')
+    .innerText()
+  expect(Math.abs(Date.parse(shown) - writtenMs), shown).toBeLessThan(60_000)
 })
 
 test('caps the list during a burst, and keeps replayed events until the user resumes', async () => {
@@ -141,9 +180,9 @@ test('warns while its member restarts, and misses no events', async () => {
   await kept(page, 52)
 })
 
-async function openLive(cluster: Cluster): Promise<{ readonly page: Page; readonly url: string }> {
+async function openLive(cluster: Cluster, hash = '#/live'): Promise<{ readonly page: Page; readonly url: string }> {
   const [url = ''] = cluster.urls
-  const page = await openConsole(url, '#/live')
+  const page = await openConsole(url, hash)
   await page.getByText('history begins at index').waitFor()
   return { page, url }
 }

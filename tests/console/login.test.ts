@@ -1,21 +1,13 @@
 /** Tests console login: which logins succeed, the error messages, and that the password does not leak. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
-import { goTo, openConsole } from '../support/browser.ts'
+import { goTo, logIn, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { ask, startWithUsers } from './users-rig.ts'
 
 const ROOT_PASSWORD = 'pass:wörd & more'
 const AL_PASSWORD = 'al-has-this-one'
-
-async function logIn(page: Page, user: string, password: string): Promise<void> {
-  const dialog = page.getByRole('dialog')
-  await dialog.getByLabel('User', { exact: true }).fill(user)
-  await dialog.getByLabel('Password', { exact: true }).fill(password)
-  await dialog.getByRole('button', { name: 'Log in' }).click()
-}
 
 test('prompts for a login when a page needs one, never leaks the password, and clears the session on logout', async () => {
   const { url, member } = await startWithUsers(ROOT_PASSWORD, AL_PASSWORD)

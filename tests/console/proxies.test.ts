@@ -1,41 +1,17 @@
 /** Tests the console behind a real nginx on a separate port, with a host name and without TLS: with no login, and with two kinds of login. */
-import { chmod, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
 import { clusterOfFile } from '../support/cluster.ts'
-import { eventually } from '../support/eventually.ts'
-import { freePort } from '../support/free-port.ts'
 import { isInstalled } from '../support/installed.ts'
 import { serverThat } from '../support/reporting-member.ts'
-import { scratchDir, startChild } from '../support/scratch.ts'
+import { startNginx } from './proxies-rig.ts'
 import { ask, startWithUsers } from './users-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 const withNginx = test.skipIf(!isInstalled('nginx'))
 const FORWARDS = 'proxy_set_header X-Forwarded-Host $host;'
 const BASIC = 'auth_basic muster; auth_basic_user_file users;'
-
-/** @returns the address that a browser uses. */
-async function startNginx(member: string, directives: string): Promise<string> {
-  const folder = await scratchDir()
-  // Its workers run as another user.
-  await chmod(folder, 0o755)
-  const port = await freePort()
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path t;`).join(' ')
-  const server = `server { listen 127.0.0.1:${port}; location / { ${directives} proxy_pass ${member}; } }`
-  await writeFile(join(folder, 'users'), 'root:{PLAIN}secret\n')
-  await writeFile(
-    join(folder, 'nginx.conf'),
-    `daemon off; master_process off; pid pid; events {} http { access_log off; ${temporary} ${server} }`,
-  )
-  startChild('nginx', ['-p', folder, '-e', 'stderr', '-c', 'nginx.conf'])
-  await eventually('nginx', async () =>
-    (await fetch(`http://127.0.0.1:${port}/version`, { redirect: 'manual' })).text(),
-  )
-  return `http://store.test:${port}`
-}
 
 async function save(page: Page, value: string): Promise<void> {
   await page.getByRole('button', { name: 'Edit' }).click()

@@ -57,14 +57,14 @@ test('an administrator enables authentication, creates and edits a role and a us
   expect(await said()).toEqual([
     'Read yes role <b>registrar<b>: /services/*',
     'List or watch recursively yes role <b>registrar<b>: /services/*',
-    'Write or delete no no role of al allows it',
-    'Delete recursively no no role of al allows it',
+    'Write no no role of al allows it',
+    'Delete with all below it no no role of al allows it',
   ])
   await page.getByLabel('Path', { exact: true }).fill('/services')
-  expect((await said())[0]).toBe('Read no only keys below it: /services/*')
+  expect((await said())[0]).toBe('Read yes as /services/, with role <b>registrar<b>: /services/*')
 
   await page.getByLabel('User', { exact: true }).fill('')
-  expect((await said())[2]).toBe('Write or delete no the role guest does not allow it')
+  expect((await said())[2]).toBe('Write no the role guest does not allow it')
 
   await page.getByRole('button', { name: 'Edit the role <b>registrar<b>' }).click()
   await dialog.getByLabel('May read').fill('/flags')

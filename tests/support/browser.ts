@@ -68,6 +68,14 @@ export async function goTo(page: Page, name: string): Promise<void> {
   await page.getByRole('heading', { level: 1, name, exact: true }).waitFor()
 }
 
+/** Fills in the login dialog, which must be open or about to open. */
+export async function logIn(page: Page, user: string, password: string): Promise<void> {
+  const dialog = page.getByRole('dialog', { name: /^Log in/ })
+  await dialog.getByLabel('User', { exact: true }).fill(user)
+  await dialog.getByLabel('Password', { exact: true }).fill(password)
+  await dialog.getByRole('button', { name: 'Log in' }).click()
+}
+
 async function slowDown(page: Page): Promise<void> {
   await page.addInitScript(`{
     const { fetch, setTimeout } = window

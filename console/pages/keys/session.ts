@@ -207,7 +207,7 @@ export class KeysSession {
   async #listTop(top: string): Promise<number> {
     const { node, index } = await readKey(this.cluster, top, this.#shutdown.signal)
     // A user who may read only a single key gets no tree.
-    if (node.dir !== true) throw new HttpApiError(403, `${top} is no directory.`)
+    if (node.dir !== true) throw new HttpApiError(401, `${top} is no directory.`)
     this.#tree.setListing(top, node.nodes ?? [], index)
     this.#scheduleRowsUpdate()
     return index

@@ -29,7 +29,7 @@ export function EventDetail({ event, timeMs, onClose }: EventDetailProps) {
           {kind} <span class="quiet">({action})</span>
         </dd>
         <dt>Time</dt>
-        <dd>{timeMs === undefined ? 'before this page was opened' : formatDateTime(timeMs)}</dd>
+        <dd>{timeMs === undefined ? 'unknown: the page was not connected then' : formatDateTime(timeMs)}</dd>
         {event.author !== undefined && (
           <>
             <dt>Author</dt>

@@ -12,15 +12,15 @@ export interface EventEntry {
   /** A unique, increasing id. */
   readonly id: number
   readonly event: KeyEvent
-  /** The time of the event in milliseconds since 1970. Undefined if it happened before the page was opened and its time is unknown. */
+  /** The time of the event in milliseconds since 1970. Undefined for a replayed event that carries no time. */
   readonly timeMs: number | undefined
 }
 
 /** Marks a gap where events are missing. */
 export interface GapEntry {
   readonly id: number
-  /** The number of store indexes in the gap, which is an upper bound on the missing events. */
-  readonly missedCount: number
+  /** What to tell the user about it. */
+  readonly gap: string
 }
 
 export type LiveEntry = EventEntry | GapEntry

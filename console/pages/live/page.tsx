@@ -101,8 +101,8 @@ function EventList({ path }: { readonly path: string }) {
       )}
       {stream.missedCount.value > 0 && (
         <Notice kind="warn">
-          Up to {stream.missedCount.value.toLocaleString('en')} events were missed: they are no longer in the server's
-          history. The list marks the gap.
+          Up to {stream.missedCount.value.toLocaleString('en')} events may have been missed: the server's history no
+          longer reaches back that far. The list marks the gap.
         </Notice>
       )}
       <div class="split">

@@ -16,9 +16,7 @@ export interface EntryRowProps {
 }
 
 export function EntryRow({ entry, isSelected, onSelect }: EntryRowProps) {
-  if (!('event' in entry)) {
-    return <li class="row event-gap">Up to {entry.missedCount.toLocaleString('en')} events are missing here</li>
-  }
+  if (!('event' in entry)) return <li class="row event-gap">{entry.gap}</li>
   const { event, timeMs } = entry
   const kind = kindOf(event)
   const fullValue = event.node.value ?? event.prevNode?.value ?? ''

@@ -1,19 +1,14 @@
 /**
  * A stream of a directory's events that can be paused and resumed without a gap.
  *
- * It tracks the next index across pauses, lost connections and hidden tabs, and adds events to the log (`log.ts`) once per animation frame.
+ * It tracks the next index across pauses, and adds events to the log (`log.ts`) once per animation frame.
  */
 import { signal } from '@preact/signals'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { followKeys, type KeyEvent } from '../../api/keys.ts'
+import { isPermissionDenied } from '../../api/messages.ts'
 import { timeOf } from './event-kind.ts'
-import {
-  describeReadError,
-  fetchHistoryRange,
-  type HistoryRange,
-  retryUntilReachable,
-  runWhileVisible,
-} from './history.ts'
+import { fetchHistoryRange, type HistoryRange } from './history.ts'
 import { ENTRIES_MAX, EventLog, type LiveEntry } from './log.ts'
 
 /** Why the stream is paused: the user pressed Pause (`manual`), scrolled down (`reading`), or the list is full of past events (`full`). */
@@ -36,8 +31,6 @@ export class LiveStream {
   readonly historyRange = signal<HistoryRange | undefined>(undefined)
   readonly #cluster: ClusterTarget
   readonly #path: string
-  readonly #stopVisibilityListener: () => void
-  #visibleSignal: AbortSignal | undefined
   #watch: AbortController | undefined
   /** The next index to read. 0 starts at the oldest event, and undefined starts with recent events. */
   #nextIndex: number | undefined
@@ -50,18 +43,11 @@ export class LiveStream {
   constructor(cluster: ClusterTarget, path: string) {
     this.#cluster = cluster
     this.#path = path
-    this.#stopVisibilityListener = runWhileVisible((signal) => {
-      this.#visibleSignal = signal
-      this.#start()
-    })
+    this.#start()
   }
 
-  get nextIndex(): number {
-    return this.#nextIndex ?? 0
-  }
-
+  /** The watch stays open until its next event, so that a quiet directory does not fall out of the server's history. */
   pause(reason: PauseReason): void {
-    this.#watch?.abort()
     this.#flush()
     this.pauseReason.value = reason
   }
@@ -84,13 +70,11 @@ export class LiveStream {
   }
 
   close(): void {
-    this.#stopVisibilityListener()
     this.#watch?.abort()
     cancelAnimationFrame(this.#frame)
   }
 
   #restart(nextIndex: number | undefined, capacity: number): void {
-    this.#watch?.abort()
     this.#pending = []
     this.log.clear()
     this.missedCount.value = 0
@@ -102,58 +86,67 @@ export class LiveStream {
   }
 
   #start(): void {
-    if (this.#visibleSignal === undefined || this.#visibleSignal.aborted || this.pauseReason.value !== undefined) return
     this.#watch?.abort()
     this.#watch = new AbortController()
-    const signal = AbortSignal.any([this.#visibleSignal, this.#watch.signal])
-    this.#follow(signal).then(
-      () => {},
-      (error: unknown) => {
-        if (signal.aborted) return
-        if (!(error instanceof HttpApiError)) throw error
-        this.errorMessage.value = describeReadError(this.#path, error)
-      },
-    )
+    const { signal } = this.#watch
+    this.#follow(signal).catch((error: unknown) => {
+      if (signal.aborted) return
+      if (!(error instanceof HttpApiError)) throw error
+      this.errorMessage.value = isPermissionDenied(error)
+        ? `Permission denied for ${this.#path}. Log in as a user who can read it, or choose another directory.`
+        : `${this.#path} cannot be read: ${error.message}. Choose another directory.`
+    })
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
     const onConnection = (isConnected: boolean): void => {
-      if (!signal.aborted) this.isConnected.value = isConnected
+      this.isConnected.value = isConnected
     }
-    const historyRange = await retryUntilReachable(
-      () => fetchHistoryRange(this.#cluster, this.#path, signal),
-      signal,
-      onConnection,
-    )
-    const { oldest, newest } = historyRange
-    this.historyRange.value = historyRange
+    const range = await fetchHistoryRange(this.#cluster, this.#path, signal, () => onConnection(false))
+    signal.throwIfAborted()
+    const { oldest, index, clusterId } = range
+    if (clusterId !== (this.historyRange.value ?? range).clusterId) this.#markReplaced()
+    this.historyRange.value = range
     this.errorMessage.value = ''
-    this.#nextIndex ??= Math.max(oldest, newest + 1 - RECENT_INDEXES)
+    this.#nextIndex ??= Math.max(oldest, index + 1 - RECENT_INDEXES)
     if (this.#nextIndex === 0) this.#nextIndex = oldest
     else if (this.#nextIndex < oldest) {
       const missedCount = oldest - this.#nextIndex
       this.missedCount.value += missedCount
-      this.#enqueue({ id: this.#nextId++, missedCount })
+      this.#enqueue({ id: this.#nextId++, gap: `Up to ${missedCount.toLocaleString('en')} events are missing here` })
       this.#nextIndex = oldest
     }
     await followKeys(this.#cluster, this.#path, {
       fromIndex: this.#nextIndex,
       signal,
       onConnection,
-      onEvent: (event) => {
-        if (!signal.aborted) this.#handleEvent(event, newest)
+      onEvent: (event, isPast) => this.#handleEvent(event, isPast),
+      onProgress: (deliveredIndex) => {
+        this.#nextIndex = deliveredIndex + 1
       },
-      // Restarting fetches the history range again, records the gap, and continues after it.
-      onGap: () => this.#start(),
+      onGap: (gap) => {
+        if (gap === 'replaced') this.#markReplaced()
+        // Restarting fetches the history range again, records the gap, and continues after it.
+        if (gap !== 'reconnected') this.#start()
+      },
     })
   }
 
-  /** @param newest The store index when the watch started. Events up to it are past events. */
-  #handleEvent(event: KeyEvent, newest: number): void {
-    const { modifiedIndex } = event.node
-    const isPast = modifiedIndex <= newest
-    this.#nextIndex = modifiedIndex + 1
-    this.#enqueue({ id: this.#nextId++, event, timeMs: isPast ? timeOf(event) : Date.now() })
+  #markReplaced(): void {
+    this.#enqueue({ id: this.#nextId++, gap: 'The store was emptied or restored here' })
+    this.#nextIndex = undefined
+    this.historyRange.value = undefined
+  }
+
+  #handleEvent(event: KeyEvent, isPast: boolean): void {
+    if (this.pauseReason.value !== undefined) {
+      this.#nextIndex = event.node.modifiedIndex
+      return this.#watch?.abort()
+    }
+    this.#nextIndex = event.node.modifiedIndex + 1
+    // etcd's events have no time. Their arrival will do, unless they were replayed.
+    const timeMs = isPast || event.time !== undefined ? timeOf(event) : Date.now()
+    this.#enqueue({ id: this.#nextId++, event, timeMs })
     if (!isPast) this.#capacity = Number.POSITIVE_INFINITY
     else if (--this.#capacity <= 0) this.pause('full')
   }

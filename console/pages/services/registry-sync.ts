@@ -16,7 +16,7 @@ import {
   retryUntilReachable,
   runWhileVisible,
   sleepOrThrow,
-} from '../live/history.ts'
+} from './history.ts'
 import { readRecords, readServices, type ServicesListing } from './read-services.ts'
 import { RegistrationLog } from './registration-log.ts'
 import { ServiceRegistry } from './registry.ts'

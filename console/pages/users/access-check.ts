@@ -1,56 +1,70 @@
 /**
- * Finds the role and the pattern that allow a user to access a path.
+ * Finds the role and the pattern that let a user reach a key.
  *
- * The rules mirror the member's (`src/auth/access.ts`), which returns only yes or no. A test checks that the two agree.
+ * The member's own rule (`src/auth/access.ts`) decides each request. This file adds which requests reach a key: as in etcd, a request for a
+ * directory needs no permission for the keys in it.
  */
+import { BUILT_IN_ROLES } from '../../../src/api.ts'
+import { guestMayAccess, type KeyAccessRequest, type RoleJson, userMayAccess } from '../../../src/auth/access.ts'
+import { PatternSet } from '../../../src/auth/patterns.ts'
+import { parentOf } from '../../../src/document/node.ts'
 
-/** A role's patterns as the API returns them. Null if none were ever granted. */
-export type ApiPatternList = readonly string[] | null
-
-export interface ApiRole {
-  readonly role: string
-  readonly permissions: { readonly kv: { readonly read: ApiPatternList; readonly write: ApiPatternList } }
-}
-
-export const ROOT = 'root'
-/** The role of requests without a login. */
-export const GUEST = 'guest'
-
-export interface AccessQuery {
-  /** The key as it appears in the URL, with a leading slash, and a trailing slash if the request has one. */
-  readonly key: string
-  readonly write: boolean
-  /** Whether the request includes everything below the key. */
-  readonly recursive: boolean
-}
-
-/** The first role that allows a request, and its matching pattern. */
 export interface MatchingGrant {
   readonly role: string
-  readonly pattern: string
+  /** Undefined for a built-in role that needs no pattern. */
+  readonly pattern?: string | undefined
+  /** How the key is reached, unless by a plain request for it. */
+  readonly detour?: string | undefined
 }
 
-/** Returns the grant that allows a user's request, or undefined if it is denied. @param roles The user's roles that exist. */
-export function findUserGrant(roles: readonly ApiRole[], query: AccessQuery): MatchingGrant | undefined {
-  for (const { role, permissions } of roles) {
-    if (role === ROOT) return { role, pattern: '*' }
-    const patterns = (query.write ? permissions.kv.write : permissions.kv.read) ?? []
-    const pattern = patterns.find((each) => covers(each, query))
-    if (pattern !== undefined) return { role, pattern }
+/** Returns the member's rule for a user, or a guest, with these roles. */
+export function ruleOf(roles: readonly RoleJson[], isGuest: boolean): (request: KeyAccessRequest) => boolean {
+  const compiled = new Map(
+    roles.map(({ role, permissions: { kv } }) => [
+      role,
+      { read: new PatternSet(kv.read), write: new PatternSet(kv.write) },
+    ]),
+  )
+  const source = { compiledPermissions: (role: string) => compiled.get(role) }
+  const user = { roles: [...compiled.keys()] }
+  return (request) => (isGuest ? guestMayAccess(source, request) : userMayAccess(source, user, request))
+}
+
+/** Returns the most direct grant, or undefined if no request is allowed. @param wanted Its key must be canonical. */
+export function findGrant(
+  roles: readonly RoleJson[],
+  isGuest: boolean,
+  wanted: KeyAccessRequest,
+): MatchingGrant | undefined {
+  const mayAccess = ruleOf(roles, isGuest)
+  for (const { detour, ...request } of requestsThatReach(wanted)) {
+    if (!mayAccess(request)) continue
+    for (const { role, permissions } of roles) {
+      const allowsWith = (patterns: readonly string[]): boolean =>
+        ruleOf([{ role, permissions: { kv: { read: patterns, write: patterns } } }], isGuest)(request)
+      if (allowsWith([])) return { role }
+      const pattern = permissions.kv[request.write ? 'write' : 'read']?.find((each) => allowsWith([each]))
+      if (pattern !== undefined) return { role, pattern, detour }
+    }
   }
-  return undefined
+  const role = BUILT_IN_ROLES.backup
+  return !wanted.write && roles.some((each) => each.role === role) ? { role, detour: 'in a backup' } : undefined
 }
 
-/**
- * Returns the grant that allows a guest's request. For guests, a recursive request needs no extra permission. @param guest The guest role,
- * or undefined if it does not exist.
- */
-export function findGuestGrant(guest: ApiRole | undefined, query: AccessQuery): MatchingGrant | undefined {
-  return guest === undefined ? undefined : findUserGrant([guest], { ...query, recursive: false })
-}
-
-/** A pattern that ends in `*` matches by prefix. Any other pattern matches only that key, and never a recursive request. */
-function covers(pattern: string, { key, recursive }: AccessQuery): boolean {
-  if (pattern.endsWith('*')) return key.startsWith(pattern.slice(0, -1))
-  return !recursive && pattern !== '' && pattern === key
+function* requestsThatReach(wanted: KeyAccessRequest): Generator<KeyAccessRequest & { readonly detour?: string }> {
+  const { key, write, recursive } = wanted
+  // The member checks the path as it is written, and `/app/` names the same node as `/app`.
+  const spellings = (path: string): readonly string[] => (path === '/' ? [path] : [path, `${path}/`])
+  yield wanted
+  if (key !== '/') yield { ...wanted, key: `${key}/`, detour: `as ${key}/` }
+  if (write && !recursive) return
+  for (let below = key; below !== '/'; below = parentOf(below)) {
+    // Listings leave out names that begin with `_`.
+    if (!write && /\/_[^/]*$/.test(below)) return
+    const path = write ? below : parentOf(below)
+    for (const each of spellings(path)) {
+      if (write) yield { key: each, write, recursive: false, detour: `by giving ${path} a TTL` }
+      else yield { key: each, write, recursive: recursive || below !== key, detour: `in a listing of ${each}` }
+    }
+  }
 }

@@ -2,6 +2,8 @@
  * API calls that read and change the users, roles and tokens of a cluster. `api/http.ts` handles errors and logins.
  */
 import { BUILT_IN_ROLES, type TokenJson } from '../../../src/api.ts'
+import type { RoleJson } from '../../../src/auth/access.ts'
+import type { KeyPatterns } from '../../../src/auth/patterns.ts'
 import {
   type AuthClient,
   CREATE_ONLY,
@@ -13,35 +15,35 @@ import {
   userExists,
 } from '../../../src/auth/procedures.ts'
 import { type ApiRequestOptions, type ClusterTarget, fetchApi, fetchJson, HttpApiError } from '../../api/http.ts'
-import type { ApiPatternList, ApiRole } from './access-check.ts'
+import { isAuthEnabled } from '../../api/login.ts'
 
 export interface UserWithRoles {
   readonly user: string
   /** The user's roles that exist, with their permissions. */
-  readonly roles: readonly ApiRole[]
+  readonly roles: readonly RoleJson[]
 }
 
 export interface AuthState {
   /** Whether authentication is enabled. */
   readonly isEnabled: boolean
   readonly users: readonly UserWithRoles[]
-  readonly roles: readonly ApiRole[]
+  readonly roles: readonly RoleJson[]
   /** Undefined if the server does not support tokens, like etcd, or the request for them failed. */
   readonly tokens: readonly TokenJson[] | undefined
 }
 
 /** @throws HttpApiError 401 if the user is not an administrator. */
 export async function readAuthState(cluster: ClusterTarget, signal?: AbortSignal): Promise<AuthState> {
-  const { enabled } = await fetchJson<{ readonly enabled: boolean }>(cluster, 'v2/auth/enable', { signal })
+  const isEnabled = await isAuthEnabled(cluster)
   const [{ users }, { roles }] = await Promise.all([
     fetchJson<{ readonly users: readonly Partial<UserWithRoles>[] | null }>(cluster, 'v2/auth/users', { signal }),
-    fetchJson<{ readonly roles: readonly ApiRole[] | null }>(cluster, 'v2/auth/roles', { signal }),
+    fetchJson<{ readonly roles: readonly RoleJson[] | null }>(cluster, 'v2/auth/roles', { signal }),
   ])
   const usersWithRoles = (users ?? []).map(({ user = '', roles: userRoles = [] }) => ({ user, roles: userRoles }))
   const { tokens } = await fetchJson<Pick<AuthState, 'tokens'>>(cluster, 'muster/v1/tokens', { signal }).catch(() => ({
     tokens: undefined,
   }))
-  return { isEnabled: enabled, users: usersWithRoles, roles: roles ?? [], tokens }
+  return { isEnabled, users: usersWithRoles, roles: roles ?? [], tokens }
 }
 
 /** The names of all roles that can be granted, including muster's built-in roles, which the v2 API does not list. */
@@ -86,6 +88,9 @@ export async function createUser(
 export async function changeUser(cluster: ClusterTarget, user: string, change: UserChange): Promise<void> {
   const { password, grant, revoke } = change
   if (password === '' && grant.length === 0 && revoke.length === 0) return
+  // etcd would create the user again.
+  if (!(await userExists(authClient(cluster), user)))
+    throw new Error(`The user ${user} has been deleted. Nothing was changed.`)
   const response = await put(cluster, `users/${encodeURIComponent(user)}${UPDATE_ONLY}`, {
     user,
     password,
@@ -111,7 +116,7 @@ export async function addRole(cluster: ClusterTarget, role: string, patterns: Ro
 /** Sends only the patterns to grant and to revoke, so that patterns which another client added meanwhile are kept. */
 export async function changeRole(
   cluster: ClusterTarget,
-  { role, permissions }: ApiRole,
+  { role, permissions }: RoleJson,
   patterns: RolePatterns,
 ): Promise<void> {
   const { read, write } = permissions.kv
@@ -121,7 +126,7 @@ export async function changeRole(
   await put(cluster, `roles/${encodeURIComponent(role)}`, { role, grant, revoke })
 }
 
-function difference(list: ApiPatternList, others: ApiPatternList): readonly string[] {
+function difference(list: KeyPatterns, others: KeyPatterns): readonly string[] {
   return (list ?? []).filter((each) => others?.includes(each) !== true)
 }
 
@@ -165,7 +170,8 @@ async function authRequest(cluster: ClusterTarget, path: string, request: ApiReq
   try {
     return await fetchApi(cluster, `v2/auth/${path}`, request)
   } catch (error) {
-    if (error instanceof HttpApiError) error.message = error.message.replace(/^auth: /, '')
+    if (error instanceof HttpApiError)
+      error.message = error.message.replace(/^auth: (.)/, (_, first: string) => first.toUpperCase())
     throw error
   }
 }

@@ -5,11 +5,11 @@
  */
 
 import { useSignal } from '@preact/signals'
+import { GUEST, ROOT } from '../../../src/auth/access.ts'
 import { revokeFullGuestAccess, userExists } from '../../../src/auth/procedures.ts'
 import { describeWriteFailure } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
-import { GUEST, ROOT } from './access-check.ts'
 import { type AuthState, authClient, changeUser, createUser, readOpenPeerPorts, setAuthEnabled } from './auth-api.ts'
 import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
 import type { SectionProps } from './users.tsx'

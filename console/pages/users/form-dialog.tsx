@@ -2,6 +2,7 @@
 
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import { AUTH_NAMES } from '../../../src/api.ts'
 import { describeWriteFailure } from '../../api/messages.ts'
 import { closeDialog, Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
@@ -74,6 +75,14 @@ export function NewPasswordFields({ label, isRequired, userName }: NewPasswordPr
       </label>
     </>
   )
+}
+
+/** @throws Error if the API cannot take this name. */
+export function readName(fields: FormData, kind: keyof typeof AUTH_NAMES): string {
+  const name = String(fields.get('name')).trim()
+  const { pattern, rule } = AUTH_NAMES[kind]
+  if (!new RegExp(pattern, 'u').test(name)) throw new Error(`A name ${rule}. It cannot be “.” or “..”.`)
+  return name
 }
 
 /** @returns The new password, or an empty string if none was typed. @throws Error when the two fields differ. */

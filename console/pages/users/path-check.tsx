@@ -3,23 +3,17 @@
  */
 import { useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
+import { GUEST, ROOT, type RoleJson } from '../../../src/auth/access.ts'
 import { user as ownName } from '../../state.ts'
-import {
-  type AccessQuery,
-  type ApiRole,
-  findGuestGrant,
-  findUserGrant,
-  GUEST,
-  type MatchingGrant,
-  ROOT,
-} from './access-check.ts'
+import { pathOf, segmentsOf, validatePath } from '../keys/paths.ts'
+import { findGrant, type MatchingGrant } from './access-check.ts'
 import type { AuthState } from './auth-api.ts'
 
 const OPERATIONS = [
   { label: 'Read', write: false, recursive: false },
   { label: 'List or watch recursively', write: false, recursive: true },
-  { label: 'Write or delete', write: true, recursive: false },
-  { label: 'Delete recursively', write: true, recursive: true },
+  { label: 'Write', write: true, recursive: false },
+  { label: 'Delete with all below it', write: true, recursive: true },
 ] as const
 
 /** The maximum number of user names offered as autocomplete suggestions. */
@@ -31,8 +25,11 @@ export function PermissionTester({ auth }: { readonly auth: AuthState }) {
   const listId = useId()
   const user = auth.users.find((each) => each.user === name.value)
   const isGuest = name.value === ''
-  const key = `/${path.value.trim().replace(/^\/+/, '')}`
+  const key = pathOf(segmentsOf(path.value.trim()))
   const roles = isGuest ? auth.roles.filter(({ role }) => role === GUEST) : (user?.roles ?? [])
+  let problem = key === '/' ? undefined : validatePath(key)
+  if (!isGuest && user === undefined) problem = `There is no user ${name.value}.`
+  if (path.value === '') problem = 'Type a path to see which role allows what.'
   return (
     <section class="card check" aria-label="Check permissions">
       <div class="head">
@@ -73,10 +70,10 @@ export function PermissionTester({ auth }: { readonly auth: AuthState }) {
         </label>
       </form>
       <div aria-live="polite">
-        {path.value === '' && <p class="quiet">Type a path to see which role allows what.</p>}
-        {path.value !== '' && !isGuest && user === undefined && <p>There is no user {name.value}.</p>}
-        {path.value !== '' && (isGuest || user !== undefined) && (
-          <CheckResults roles={roles} isGuest={isGuest} name={name.value} path={key} />
+        {problem === undefined ? (
+          <CheckResults roles={roles} name={name.value} path={key} />
+        ) : (
+          <p class="quiet">{problem}</p>
         )}
         {path.value !== '' && !auth.isEnabled && (
           <p class="quiet">Authentication is disabled, so these permissions are not enforced.</p>
@@ -87,61 +84,44 @@ export function PermissionTester({ auth }: { readonly auth: AuthState }) {
 }
 
 interface CheckResultsProps {
-  readonly roles: readonly ApiRole[]
-  readonly isGuest: boolean
+  readonly roles: readonly RoleJson[]
+  /** Empty for a guest. */
   readonly name: string
   readonly path: string
 }
 
-function CheckResults({ roles, isGuest, name, path }: CheckResultsProps) {
-  const findGrant = (request: AccessQuery): MatchingGrant | undefined =>
-    isGuest ? findGuestGrant(roles[0], request) : findUserGrant(roles, request)
-  const results = OPERATIONS.map(({ label, ...request }) => ({
-    label,
-    grant: findGrant({ ...request, key: path }),
-    grantBelow: path.endsWith('/') ? undefined : findGrant({ ...request, key: `${path}/` }),
-  }))
+function CheckResults({ roles, name, path }: CheckResultsProps) {
+  const refusal = name === '' ? 'the role guest does not allow it' : `no role of ${name} allows it`
   return (
-    <>
-      <table>
-        <tbody>
-          {results.map(({ label, grant, grantBelow }) => (
+    <table>
+      <tbody>
+        {OPERATIONS.map(({ label, ...request }) => {
+          const grant = findGrant(roles, name === '', { ...request, key: path })
+          return (
             <tr key={label}>
               <th scope="row">{label}</th>
               <td>
                 <span class={`tag ${grant === undefined ? 'bad' : 'good'}`}>{grant === undefined ? 'no' : 'yes'}</span>
               </td>
-              <td>
-                {grant !== undefined && <GrantedBy grant={grant} />}
-                {grant === undefined && grantBelow !== undefined && (
-                  <>
-                    only keys below it: <code>{grantBelow.pattern}</code>
-                  </>
-                )}
-                {grant === undefined && grantBelow === undefined && (
-                  <span class="quiet">
-                    {isGuest ? 'the role guest does not allow it' : `no role of ${name} allows it`}
-                  </span>
-                )}
-              </td>
+              <td>{grant === undefined ? <span class="quiet">{refusal}</span> : <GrantedBy grant={grant} />}</td>
             </tr>
-          ))}
-        </tbody>
-      </table>
-      {results.some(({ grant, grantBelow }) => grant === undefined && grantBelow !== undefined) && (
-        <p class="quiet">
-          To list the keys below it, request <code>{path}/</code> with the trailing slash.
-        </p>
-      )}
-    </>
+          )
+        })}
+      </tbody>
+    </table>
   )
 }
 
-function GrantedBy({ grant: { role, pattern } }: { readonly grant: MatchingGrant }) {
+function GrantedBy({ grant: { role, pattern, detour } }: { readonly grant: MatchingGrant }) {
   if (role === ROOT) return <>the role root may do everything</>
   return (
     <>
-      role {role}: <code>{pattern}</code>
+      {detour !== undefined && `${detour}, with `}role {role}
+      {pattern !== undefined && (
+        <>
+          : <code>{pattern}</code>
+        </>
+      )}
     </>
   )
 }

@@ -1,16 +1,19 @@
 /**
  * The table of roles with their patterns, and the dialogs that create, edit and delete a role.
  */
+
+import { GUEST, ROOT, type RoleJson } from '../../../src/auth/access.ts'
+import type { KeyPatterns } from '../../../src/auth/patterns.ts'
+import { patternMistake } from '../../../src/auth/procedures.ts'
 import { cluster } from '../../state.ts'
-import { type ApiPatternList, type ApiRole, GUEST, ROOT } from './access-check.ts'
 import { type AuthState, addRole, changeRole, deleteUserOrRole, type RolePatterns } from './auth-api.ts'
-import { FormDialog } from './form-dialog.tsx'
+import { FormDialog, readName } from './form-dialog.tsx'
 import { Table } from './table.tsx'
 import { useTableDialog } from './use-table-dialog.ts'
 import type { SectionProps } from './users.tsx'
 
 export function Roles({ auth, onChange }: SectionProps) {
-  const { dialog, open, close } = useTableDialog<ApiRole>(onChange)
+  const { dialog, open, close } = useTableDialog<RoleJson>(onChange)
   return (
     <>
       <Table
@@ -49,8 +52,8 @@ const PATTERNS_SHOWN_MAX = 8
 
 interface PatternCellProps {
   readonly column: string
-  readonly role: ApiRole
-  readonly patterns: ApiPatternList
+  readonly role: RoleJson
+  readonly patterns: KeyPatterns
 }
 
 function PatternCell({ column, role, patterns }: PatternCellProps) {
@@ -73,8 +76,7 @@ function PatternCell({ column, role, patterns }: PatternCellProps) {
 
 function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
-    const name = String(fields.get('name')).trim()
-    if (name.includes('/')) throw new Error('A name cannot contain "/".')
+    const name = readName(fields, 'role')
     if (auth.roles.some(({ role }) => role === name)) throw new Error(`The role ${name} already exists.`)
     await addRole(cluster.value, name, readPatterns(fields, []))
   }
@@ -88,7 +90,7 @@ function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose
   )
 }
 
-function ChangeRole({ role, onClose }: { readonly role: ApiRole; readonly onClose: () => void }) {
+function ChangeRole({ role, onClose }: { readonly role: RoleJson; readonly onClose: () => void }) {
   const { read, write } = role.permissions.kv
   const submit = (fields: FormData): Promise<void> =>
     changeRole(cluster.value, role, readPatterns(fields, [...(read ?? []), ...(write ?? [])]))
@@ -100,7 +102,7 @@ function ChangeRole({ role, onClose }: { readonly role: ApiRole; readonly onClos
 }
 
 interface DeleteProps {
-  readonly role: ApiRole
+  readonly role: RoleJson
   readonly auth: AuthState
   readonly onClose: () => void
 }
@@ -143,14 +145,16 @@ function PatternFields({ read, write }: RolePatterns) {
 }
 
 /**
- * @param existingPatterns The role's patterns, which are accepted without validation. @throws Error if a new pattern cannot match any key.
+ * @param existingPatterns The role's patterns, which are accepted without validation. @throws Error if a new pattern is a mistake.
  */
 function readPatterns(fields: FormData, existingPatterns: readonly string[]): RolePatterns {
   const listOf = (name: string): readonly string[] => {
     const lines = String(fields.get(name)).split('\n')
     const patterns = [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
-    const invalid = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !existingPatterns.includes(pattern))
-    if (invalid !== undefined) throw new Error(`"${invalid}" matches nothing: paths begin with "/".`)
+    for (const pattern of patterns) {
+      const mistake = existingPatterns.includes(pattern) ? undefined : patternMistake(pattern)
+      if (mistake !== undefined) throw new Error(`${mistake}.`)
+    }
     return patterns
   }
   return { read: listOf('read'), write: listOf('write') }

@@ -50,7 +50,7 @@ export function Table<Item>(props: TableProps<Item>) {
         <h2>
           {title} <span class="quiet">{items.length}</span>
         </h2>
-        {items.length >= FILTER_ROWS_MIN && (
+        {(items.length >= FILTER_ROWS_MIN || filterText.value !== '') && (
           <input
             type="search"
             aria-label={`Filter ${title.toLowerCase()} by name`}

@@ -1,10 +1,11 @@
 /**
  * The table of users, and the dialogs that create, edit and delete a user.
  */
+
+import { ROOT } from '../../../src/auth/access.ts'
 import { cluster, logIn, user as ownName } from '../../state.ts'
-import { ROOT } from './access-check.ts'
 import { type AuthState, changeUser, createUser, deleteUserOrRole, roleNames, type UserWithRoles } from './auth-api.ts'
-import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
+import { FormDialog, NewPasswordFields, readName, readPassword } from './form-dialog.tsx'
 import { Table } from './table.tsx'
 import { useTableDialog } from './use-table-dialog.ts'
 
@@ -57,9 +58,7 @@ export function Users({ auth, onChange }: SectionProps) {
 
 function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
-    const name = String(fields.get('name')).trim()
-    if (/[/:]/.test(name)) throw new Error('A name cannot contain "/" or ":".')
-    await createUser(cluster.value, name, readPassword(fields), fields.getAll('role').map(String))
+    await createUser(cluster.value, readName(fields, 'user'), readPassword(fields), fields.getAll('role').map(String))
   }
   return (
     <FormDialog title="New user" submitLabel="Create" submit={submit} onClose={onClose}>
