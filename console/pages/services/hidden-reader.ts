@@ -12,8 +12,7 @@ import { isDenied } from '../../../src/client/keys/past-events.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, fetchWithoutPrompt } from '../../api/http.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
-import { retryUntilReachable } from '../live/history.ts'
-import { readHidden, readServices } from './read-services.ts'
+import { readHidden, readServices, retryUntilReachable } from './read-services.ts'
 import { HIDDEN_NAMES, type HiddenName, type ServiceRegistry } from './registry.ts'
 
 /** The browser's other two connections are left for the stream and the health check. */
@@ -46,11 +45,7 @@ export class HiddenReader {
     const readOne = async (name: string, part: HiddenName): Promise<void> => {
       const path = `${serviceDirectory(this.#registry.directory, name)}/${part}`
       try {
-        const listing = await retryUntilReachable(
-          () => readHidden(this.#cluster, path, this.#signal),
-          this.#signal,
-          () => {},
-        )
+        const listing = await retryUntilReachable(() => readHidden(this.#cluster, path, this.#signal), this.#signal)
         if (!this.#registry.replace(name, part, listing)) void this.refresh(name)
       } catch (error) {
         // Any other refusal says that the directory cannot exist, as when its path is too long.

@@ -4,10 +4,13 @@
  * Records and drain keys are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one
  * response, but requires the root or backup role if authentication is enabled. Otherwise each directory is read separately.
  */
+import { pause } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, loginOf } from '../../api/http.ts'
-import { type KeyEvent, keyPath } from '../../api/keys.ts'
+import { type KeyEvent, keyPath, oldestIndexOf, openEvents } from '../../api/keys.ts'
 import { V2ErrorCode } from '../../api/messages.ts'
 import { HIDDEN_NAMES, type Listing } from './registry.ts'
+
+const RETRY_MS = 1000
 
 /** @throws HttpApiError, or AbortError. */
 export async function readServices(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Listing> {
@@ -38,6 +41,36 @@ export async function streamsHiddenKeys(cluster: ClusterTarget, key: string, sig
   } catch (error) {
     if (error instanceof HttpApiError && [400, 404].includes(error.status)) return false
     throw error
+  }
+}
+
+/** The oldest index from which a watch can start. Only the error for an older one tells it. @throws as `readServices`. */
+export async function readOldestIndex(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<number> {
+  try {
+    await (await openEvents(cluster, path, 1, signal)).body?.cancel()
+    return 1
+  } catch (error) {
+    const oldestIndex = oldestIndexOf(error)
+    if (oldestIndex === undefined) throw error
+    return oldestIndex
+  }
+}
+
+/** Retries a request until it gets no server error. @throws HttpApiError if the server refuses it, or the signal's reason. */
+export async function retryUntilReachable<T>(
+  request: () => Promise<T>,
+  signal: AbortSignal,
+  onFailure?: () => void,
+): Promise<T> {
+  while (true) {
+    try {
+      return await request()
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof HttpApiError) || (error.status > 0 && error.status < 500)) throw error
+      onFailure?.()
+    }
+    await pause(RETRY_MS, signal)
   }
 }
 

@@ -7,11 +7,11 @@
 import { signal } from '@preact/signals'
 import { META_NAME } from '../../../src/catalog/layouts/services.ts'
 import { DRAIN_NAME } from '../../../src/catalog/names.ts'
+import { isDenied } from '../../../src/client/keys/past-events.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
-import { followKeys } from '../../api/keys.ts'
-import { describeReadError, fetchHistoryRange, retryUntilReachable } from '../live/history.ts'
+import { followKeys, type WatchGap } from '../../api/keys.ts'
 import { HiddenReader } from './hidden-reader.ts'
-import { readServices, streamsHiddenKeys } from './read-services.ts'
+import { readOldestIndex, readServices, retryUntilReachable, streamsHiddenKeys } from './read-services.ts'
 import { RegistrationLog } from './registration-log.ts'
 import { HIDDEN_NAMES, ServiceRegistry, type StreamedEvent } from './registry.ts'
 
@@ -58,7 +58,9 @@ export class RegistrySync {
         if (!(error instanceof HttpApiError)) throw error
         // Nothing keeps the instances current from here on.
         this.loaded = undefined
-        this.errorMessage.value = describeReadError(this.#path, error)
+        this.errorMessage.value = isDenied(error)
+          ? `Permission denied for ${this.#path}. Log in as a user who can read it, or choose another directory.`
+          : `${this.#path} cannot be read: ${error.message}. Choose another directory.`
         return this.#notifyChanged()
       } finally {
         round.abort()
@@ -76,7 +78,7 @@ export class RegistrySync {
       retryUntilReachable(
         () => request(cluster, path, signal),
         signal,
-        (isReachable) => isReachable || onConnection(false),
+        () => onConnection(false),
       )
     // The warning stays up while the old instances are still shown.
     if (this.loaded !== undefined) onConnection(false)
@@ -105,24 +107,29 @@ export class RegistrySync {
     }
     // A busy store drops its oldest events before the stream can begin there, so each attempt skips more of them.
     for (let skipped = 0; ; skipped = 4 * skipped + 100) {
-      const { oldest, newest } = await read(fetchHistoryRange)
-      const fromIndex = Math.min(oldest + skipped, listing.index + 1)
+      const fromIndex = Math.min((await read(readOldestIndex)) + skipped, listing.index + 1)
       loaded.isHistoryTruncated = fromIndex > 1
-      if (newest < listing.index) return
-      const gap = new AbortController()
+      const attempt = new AbortController()
       let hasBegun = false
       await followKeys(cluster, path, {
         fromIndex,
-        signal: AbortSignal.any([signal, gap.signal]),
+        signal: AbortSignal.any([signal, attempt.signal]),
         ...(isStreamed && { hiddenNames: HIDDEN_NAMES }),
         onEvent: (event) => onEvent(event as StreamedEvent),
-        onGap: () => gap.abort(),
+        // A member that streams hidden keys also tells when its store is another one, so a mere reconnection has lost nothing.
+        onGap: (gap) => (gap === 'reconnected' && isStreamed) || attempt.abort(gap),
         onConnection: (isConnected) => {
           hasBegun ||= isConnected
           onConnection(isConnected)
+          // Behind a proxy, the next member may be of an older release, which refuses this stream.
+          if (!isConnected && isStreamed)
+            streamsHiddenKeys(cluster, path, signal).then(
+              (still) => still || attempt.abort(),
+              () => {},
+            )
         },
       })
-      if (hasBegun || fromIndex > listing.index) return
+      if (hasBegun || attempt.signal.reason !== ('cleared' satisfies WatchGap) || fromIndex > listing.index) return
     }
   }
 
