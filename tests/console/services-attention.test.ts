@@ -55,6 +55,7 @@ test('every crashed service is down, beyond the bound of the list, and a retired
   ]
   await expect.poll(() => serviceRows(page)).toEqual([...rows, 'a-retired | no instances'])
   await page.getByText(`${crashed.length} down`).waitFor()
+  await part(page, 'Last hour').getByText(`1 expired, ${crashed.length} crashed`).waitFor()
   const items = await statusItems(urls)
   expect(items).toHaveLength(ITEMS_MAX)
   for (const { text } of items) await page.getByText(text).waitFor()

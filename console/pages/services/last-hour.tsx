@@ -8,6 +8,7 @@ const SHOWN_MAX = 100
 
 const KIND_DISPLAY: Readonly<Record<RegistrationKind, { readonly colour: string; readonly description: string }>> = {
   expired: { colour: 'bad', description: 'Its TTL ran out: its agent or its machine is down or unreachable.' },
+  crashed: { colour: 'bad', description: 'Its program ended without being asked to.' },
   deregistered: {
     colour: 'warn',
     description: 'Its agent removed it: it stopped, is draining, or fails its health check.',

@@ -2,13 +2,15 @@
  * Derives a log of instance registrations and deregistrations from past and live key events. `registry.ts` holds the current instances.
  */
 import { HOUR_MS } from '../../../src/attention/item.ts'
-import { readInstance } from '../../../src/catalog/layouts/services.ts'
+import { isCrashed } from '../../../src/catalog/crash.ts'
+import { META_NAME, readInstance } from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
+import { parseRecord } from '../../../src/catalog/record.ts'
 import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import { timeOf } from '../live/event-kind.ts'
 import { parseInstanceKey, relativeName, type StreamedEvent } from './registry.ts'
 
-export type RegistrationKind = 'registered' | 'moved' | 'deregistered' | 'expired'
+export type RegistrationKind = 'registered' | 'moved' | 'deregistered' | 'expired' | 'crashed'
 
 export interface RegistrationEvent {
   readonly index: number
@@ -59,8 +61,15 @@ export class RegistrationLog {
       const name = relativeName(this.#directory, node.key) ?? ''
       return isRemoved && name !== '' ? { index, kind: removalKind, name, id: '', address: '', timeMs } : undefined
     }
-    const parsed = parseInstanceKey(this.#directory, node.key)
+    const addressKey = node.key.replace(`/${META_NAME}/`, '/')
+    const parsed = parseInstanceKey(this.#directory, addressKey)
     if (parsed === undefined) return undefined
+    if (addressKey !== node.key) {
+      const record = parseRecord(parsed.name, parsed.id, node.value ?? '')
+      return record && isCrashed(record)
+        ? { index, kind: 'crashed', ...parsed, address: formatAddress(record), timeMs }
+        : undefined
+    }
     const before = addressOf(parsed.id, prevNode?.value)
     const after = isRemoved ? undefined : addressOf(parsed.id, node.value)
     if (before === after) return undefined

@@ -19,11 +19,11 @@ export interface ServiceListRowProps {
 export function ServiceListRow({ line, isSelected, keysHref, pageHref, onSelect }: ServiceListRowProps) {
   const choose = (): void => onSelect(line)
   if (line.kind === 'note') {
-    const { instances, isWorker } = line.service
+    const { instances, items, isWorker } = line.service
     return (
       <li class="row note">
         <span title={line.text}>{line.text}</span>
-        {instances.length === 0 && !isWorker && <a href={keysHref}>Open in Keys</a>}
+        {instances.length + items.length === 0 && !isWorker && <a href={keysHref}>Open in Keys</a>}
       </li>
     )
   }

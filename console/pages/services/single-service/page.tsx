@@ -38,11 +38,13 @@ function ServiceOverview({ name }: { readonly name: string }) {
   const last = statuses.length > 0 ? undefined : cohorts.toSorted((a, b) => b.stateIndex - a.stateIndex)[0]?.state
   const followed = new Set(last?.paths ?? statuses.flatMap(({ paths }) => paths))
   const paths = [...followed].filter((path) => !`${path}/`.startsWith(`${SERVICES_DIR}/`))
+  // The card of a stopped rollout says more than its item.
+  const items = service?.items.filter(({ topic }) => topic === 'service' || statuses.every(({ failure }) => !failure))
   return (
     <>
       <h1 class="clipped service-name">Service {name}</h1>
       <section class="attention" aria-label="Needs attention">
-        {service?.items.map((item) => (
+        {items?.map((item) => (
           <AttentionEntry key={item.topic} item={item} />
         ))}
       </section>
