@@ -117,7 +117,7 @@ test.skipIf(!isEtcdInstalled())(
     const endpoint = `http://127.0.0.1:${etcd.port}`
     const client = patientClientOf([endpoint])
     for (const name of ['crashed', 'retired', 'slow']) await register(client, instanceOf(name))
-    const url = await serveConsole('--endpoints', endpoint, '--listen', `127.0.0.1:${await freePort()}`)
+    const url = await serveConsole('--endpoints', endpoint, '--listen', ':0')
     const page = await openConsole(url, '#/services')
     await page.getByText('3 passing').waitFor()
     await register(client, instanceOf('expired', { ttl: 1 }))
