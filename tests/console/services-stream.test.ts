@@ -17,16 +17,19 @@ test('a limited user sees each change of 200 services through the stream, withou
   const { url, as } = await startWithUsersOn(['/services*'])
   const root = as('root:r')
   await root.txn({ changes: Array.from({ length: 200 }, (_, n) => keysOf(instanceOf(`s${100 + n}`))).flat() })
-  await root.set('/services/s299/_drain/gone', 'read last')
+  await root.set('/services/s299/_drain/gone', '')
   const page = await openConsole(url)
-  await page.evaluate("sessionStorage.setItem('muster login /', 'al:a'); location.hash = '#/services'")
-  await page.reload()
-  await page.getByText('200 passing').waitFor()
-  await line(page, /s299.*1 draining/).waitFor()
+  await page.evaluate("sessionStorage.setItem('muster login /', 'al:a')")
+  await page.goto('about:blank')
   const reads: string[] = []
   page.on('request', (request) => {
     if (/\/keys\/services|\/export/.test(request.url())) reads.push(request.url())
   })
+  await page.goto(`${url}/muster/console/#/services`)
+  await page.getByText('200 passing').waitFor()
+  await line(page, /s299.*1 draining/).waitFor()
+  await expect.poll(() => reads.filter((read) => read.endsWith('_drain')).length).toBeGreaterThanOrEqual(200)
+  reads.length = 0
 
   // Neither of the first two changes touches an address.
   await register(root, instanceOf('s250', { status: 'warning' }))
