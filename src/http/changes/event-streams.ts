@@ -6,7 +6,7 @@
 
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
 import type { Event } from '../../store/events/event.ts'
-import { matchesRequest } from '../../store/watches/watch-catchup.ts'
+import { isBelow, isHiddenBelow, ROOT } from '../../store/tree/path.ts'
 import { KeyAuthorizer } from '../access/key-authorizer.ts'
 import type { Permit } from '../access/permit.ts'
 import type { StreamAuthorizer } from '../access/stream-authorizer.ts'
@@ -95,8 +95,11 @@ export class EventStreams {
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }
     const request = { ...paths, recursive, since, stream: true, ...stream.sink }
     // A guest may watch a directory without the permission for each key in it, so a hidden key needs a check of its own.
-    const deliver = (event: Event): boolean =>
-      matchesRequest(request, event) || authorizer.may('read', event.node.key) ? request.deliver(event) : true
+    const maySee = (key: string): boolean =>
+      !isHiddenBelow(ROOT, key) ||
+      authorizer.may('read', key) ||
+      [path, ...morePaths].some((each) => isBelow(key, each))
+    const deliver = (event: Event): boolean => (maySee(event.node.key) ? request.deliver(event) : true)
     const result = store.watchers.watch(hiddenNames === undefined ? request : { ...request, hiddenNames, deliver })
     if (result.kind !== 'registered') this.#watcherLimit.release(socket)
     if (result.kind === 'cleared') {
