@@ -13,17 +13,8 @@ import { type FollowOptions, followTree, type View } from '../watch/follow.ts'
 import type { Position } from '../watch/history.ts'
 import { type PollOptions, type PollResult, pollOnce } from '../watch/poll.ts'
 import { normalizeKeyPath, type Watched, type WatchOptions, watchKey } from '../watch/watch.ts'
-import {
-  type Committed,
-  type HistoryPage,
-  type HistoryQuery,
-  type PlannedChange,
-  planRevert,
-  readHistory,
-  revert,
-  type Txn,
-  transact,
-} from './changes.ts'
+import { planRevert, readHistory, revert, transact } from './change-requests.ts'
+import type { Committed, HistoryPage, HistoryQuery, PlannedChange, Txn } from './changes.ts'
 import { decodeWith, encodeWith } from './codec.ts'
 import { type FoundDocument, readDocument } from './document.ts'
 import type {

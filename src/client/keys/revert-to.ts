@@ -3,22 +3,33 @@
  *
  * It is one transaction, so that no program gets a state in between. The member's reverts cannot do this: each takes back one whole
  * transaction, with its keys outside the paths. A shape is the hidden key that records the lists, order and types of a document.
+ *
+ * The console runs this too, so it imports nothing of Node.js.
  */
 import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
 import { childrenByName, type DocumentNode, isWithin, joinKey, parentOf } from '../../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeKey } from '../../document/shape.ts'
 import { ApiError } from '../errors.ts'
-import { type Committed, type PlannedChange, type TxnCondition, TxnError } from './changes.ts'
-import type { Keys } from './keys.ts'
+import { type Committed, type PlannedChange, type Txn, type TxnCondition, TxnError } from './changes.ts'
 import { type ChangeScope, isInScope } from './newest-change.ts'
 import type { NodeJson } from './node.ts'
-import { isDenied, reachesBack } from './past-events.ts'
+import { type HistorySource, isDenied, reachesBack } from './past-events.ts'
 import { HIDDEN_SEARCHES_MAX, PastKeys } from './past-keys.ts'
 
 const MISSING_CODES: readonly number[] = [ErrorCode.keyNotFound, ErrorCode.notDirectory]
 
 export type RevertScope = ChangeScope & { readonly after: number }
 type Warn = (message: string) => void
+
+/** The requests that a revert needs. `Keys` has them. */
+export interface RevertClient extends HistorySource {
+  /** @throws ApiError if the key is missing. */
+  get(
+    path: string,
+    options: { recursive: true; quorum: true },
+  ): Promise<{ readonly node: NodeJson; readonly index: number }>
+  txn(txn: Txn): Promise<Committed>
+}
 
 export interface RevertToPlan {
   readonly scope: RevertScope
@@ -29,7 +40,7 @@ export interface RevertToPlan {
 }
 
 /** @throws RangeError if the old values are not known, or are too many; ClientError. */
-export async function planRevertTo(client: Keys, scope: RevertScope, warn: Warn): Promise<RevertToPlan> {
+export async function planRevertTo(client: RevertClient, scope: RevertScope, warn: Warn): Promise<RevertToPlan> {
   const { paths, after } = scope
   const now = new CurrentKeys(client)
   // List before reading the history, so that the history has every write that the listing shows.
@@ -57,7 +68,7 @@ export async function planRevertTo(client: Keys, scope: RevertScope, warn: Warn)
 
 /** @returns undefined if nothing had to be written. @throws ApiError 101 if a key has changed since the plan was made; ClientError. */
 export async function commitRevertTo(
-  client: Keys,
+  client: RevertClient,
   { scope, changes: planned, indexes }: RevertToPlan,
   note: string,
   warn: Warn,
@@ -102,9 +113,9 @@ class CurrentKeys {
   readonly nodes = new Map<string, NodeJson>()
   /** The keys that have a TTL, or are in a directory that has one. */
   readonly expiring = new Set<string>()
-  readonly #client: Keys
+  readonly #client: RevertClient
 
-  constructor(client: Keys) {
+  constructor(client: RevertClient) {
     this.#client = client
   }
 
