@@ -2,6 +2,7 @@
  * API calls for transactions, the history with authors, and reverts. etcd lacks these endpoints, so this module also distinguishes an
  * unsupported endpoint from a refused request.
  */
+import type { PlannedChange } from '../../src/client/keys/changes.ts'
 import { type ClusterTarget, fetchJson, HttpApiError } from './http.ts'
 import type { KeyEvent } from './keys.ts'
 
@@ -26,11 +27,6 @@ export interface ApiTxnChange {
   readonly ttl?: number | undefined
   readonly prevExist?: boolean
   readonly prevIndex?: number
-}
-
-/** The change that a revert would make to a key. */
-export interface RevertChange extends Pick<ApiTxnChange, 'action' | 'key' | 'value' | 'dir'> {
-  readonly prevValue?: string
 }
 
 export interface HistoryResponse {
@@ -81,10 +77,10 @@ export function readHistory(
   return fetchJson(cluster, `muster/v1/history?${new URLSearchParams({ key, limit: `${limit}` })}`, { signal })
 }
 
-export async function planRevert(cluster: ClusterTarget, index: number): Promise<readonly RevertChange[]> {
+export async function planRevert(cluster: ClusterTarget, index: number): Promise<readonly PlannedChange[]> {
   const json = { index, dryRun: true }
   return (
-    await fetchJson<{ readonly changes: readonly RevertChange[] }>(cluster, 'muster/v1/revert', {
+    await fetchJson<{ readonly changes: readonly PlannedChange[] }>(cluster, 'muster/v1/revert', {
       method: 'POST',
       json,
       isDryRun: true,

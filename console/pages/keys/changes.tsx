@@ -3,15 +3,18 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import { planRevert, revert } from '../../api/changes.ts'
 import type { KeyEvent } from '../../api/keys.ts'
 import { describeError } from '../../api/messages.ts'
-import { formatDateTime } from '../../format.ts'
+import { formatDateTime, formatDuration } from '../../format.ts'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
 import { ValueDiff } from './diff.tsx'
+import { draftOf, hasChanges, newDraft, setDraft } from './drafts.ts'
 import { EVENTS_MAX, followHistory, type KeyHistory } from './key-history.ts'
 import { isBelow, segmentsOf } from './paths.ts'
 import { RevertDialog } from './revert-dialog.tsx'
@@ -48,6 +51,7 @@ export function ChangeHistory({ session, path }: { readonly session: KeysSession
   if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
   if (history.value === undefined) return <p class="quiet">Loading the history…</p>
   const { events, isTruncated, replayStartIndex } = history.value
+  const reverted = revertIndex.value
   const setRevertIndex = (index: number | undefined) => () => {
     revertIndex.value = index
   }
@@ -84,8 +88,15 @@ export function ChangeHistory({ session, path }: { readonly session: KeysSession
           )
         })}
       </ol>
-      {revertIndex.value !== undefined && (
-        <RevertDialog cluster={session.cluster} index={revertIndex.value} onClose={setRevertIndex(undefined)} />
+      {reverted !== undefined && (
+        <RevertDialog
+          title="Revert this change"
+          readPlan={async () => ({
+            changes: await planRevert(session.cluster, reverted),
+            commit: () => revert(session.cluster, reverted),
+          })}
+          onClose={setRevertIndex(undefined)}
+        />
       )}
       {events.length > shownCount.value && (
         <button
@@ -144,11 +155,10 @@ function ChangeItem({ session, path, event, isNewest }: ChangeItemProps) {
         )}
         <span class="quiet">index {node.modifiedIndex.toLocaleString('en')}</span>
         {restorableValue !== undefined && mayWrite(node.key) && (
-          <button type="button" onClick={() => restoreAsDraft(session, node.key, restorableValue)}>
-            Restore this value
-          </button>
+          <RestoreButton session={session} path={node.key} text={restorableValue} />
         )}
       </div>
+      {!isDeleted && node.expiration !== prevNode?.expiration && <p>{describeTtlChange(event)}</p>}
       {isDirectory ? (
         <p class="quiet">{isDeleted ? 'The directory and its contents.' : 'A directory.'}</p>
       ) : (
@@ -160,11 +170,39 @@ function ChangeItem({ session, path, event, isNewest }: ChangeItemProps) {
   )
 }
 
-/** Opens the key with an earlier value as an unsaved draft. Nothing is written until the user saves it. */
-async function restoreAsDraft(session: KeysSession, key: string, text: string): Promise<void> {
-  await session.select(key)
-  const selected = session.selected.value
-  session.activeTab.value = 'value'
-  session.setDraft(key, { text, baseIndex: selected.kind === 'found' ? selected.node.modifiedIndex : undefined })
-  location.hash = hrefOf('keys', segmentsOf(key))
+function describeTtlChange({ node, prevNode, time }: KeyEvent): string {
+  const before = prevNode?.expiration && `It was to expire at ${formatDateTime(prevNode.expiration)}.`
+  if (node.expiration === undefined) return `The TTL was removed. ${before}`
+  const seconds = time === undefined ? node.ttl : Math.round((Date.parse(node.expiration) - Date.parse(time)) / 1000)
+  const after = `TTL ${formatDuration(seconds ?? 0)}, until ${formatDateTime(node.expiration)}.`
+  return prevNode === undefined ? after : `${after} ${before ?? 'It had none before.'}`
+}
+
+/** Opens the key with an earlier value as a draft. Nothing is written until the user saves it. */
+function RestoreButton({ session, path, text }: Pick<ChangeItemProps, 'session' | 'path'> & { readonly text: string }) {
+  const [isAsking, setAsking] = useState(false)
+  const restore = async (): Promise<void> => {
+    await session.select(path)
+    const selected = session.selected.value
+    session.activeTab.value = 'value'
+    setDraft(session.cluster, path, newDraft(selected.kind === 'found' ? selected.node : undefined, text))
+    location.hash = hrefOf('keys', segmentsOf(path))
+  }
+  return (
+    <>
+      <button type="button" onClick={() => (hasChanges(draftOf(session.cluster, path)) ? setAsking(true) : restore())}>
+        Restore this value
+      </button>
+      {isAsking && (
+        <Dialog title="Replace your unsaved edit?" onClose={() => setAsking(false)}>
+          <p class="path">
+            You have edited {path} without saving. The earlier value would take the place of that edit.
+          </p>
+          <DialogButtons type="button" onClick={restore}>
+            Replace my edit
+          </DialogButtons>
+        </Dialog>
+      )}
+    </>
+  )
 }

@@ -19,7 +19,6 @@ import type { ValueFormat } from './formats.ts'
 const SIDE_BY_SIDE_WIDTH_MIN = 700
 
 export interface CodeView {
-  text(): string
   setText(text: string): void
   setFormat(format: ValueFormat): void
   focus(): void
@@ -33,7 +32,7 @@ export interface CodeOptions {
   readonly label: string
   readonly isEditable: boolean
   /** Called at each change by the user. */
-  readonly onChange?: (() => void) | undefined
+  readonly onChange?: ((text: string) => void) | undefined
 }
 
 export function showCode(host: HTMLElement, options: CodeOptions): CodeView {
@@ -66,7 +65,6 @@ export function showComparison(host: HTMLElement, before: string, options: CodeO
 
 function viewOf(view: EditorView, language: Compartment, destroy: () => void): CodeView {
   return {
-    text: () => view.state.sliceDoc(),
     setText: (text) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: splitLines(text) } }),
     setFormat: (format) => view.dispatch({ effects: language.reconfigure(languageOf(format)) }),
     focus: () => view.focus(),
@@ -99,7 +97,7 @@ function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension 
     EditorView.editable.of(isEditable),
     EditorState.readOnly.of(!isEditable),
     EditorView.updateListener.of((update) => {
-      if (update.docChanged) onChange?.()
+      if (update.docChanged) onChange?.(update.state.sliceDoc())
     }),
     REPLACE_SELECTION_HANDLER,
     EditorView.darkTheme.of(matchMedia('(prefers-color-scheme: dark)').matches),

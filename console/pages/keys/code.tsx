@@ -4,13 +4,13 @@ import type { CodeView } from './code-view.ts'
 import type { ValueFormat } from './formats.ts'
 
 export interface CodeEditorProps {
-  /** The initial text. When this prop changes, it replaces the editor's content. */
+  /** The initial text. When this prop changes, it replaces the content of a view that is not editable. */
   readonly text: string
   readonly format: ValueFormat
   readonly label: string
   /** If given, the text is editable. Called with the view once the editor has loaded. */
   readonly onReady?: ((view: CodeView) => void) | undefined
-  readonly onChange?: (() => void) | undefined
+  readonly onChange?: ((text: string) => void) | undefined
   /** If given, the stored value to compare the text with. */
   readonly compareWith?: string | undefined
 }
@@ -23,18 +23,18 @@ export function CodeEditor({ text, format, label, onReady, onChange, compareWith
   latestOnChange.current = onChange
   const latestText = useRef(text)
   latestText.current = text
+  const isEditable = onReady !== undefined
   useEffect(() => {
     let isMounted = true
     import('./code-view.ts').then(({ showCode, showComparison }) => {
       const element = host.current
       if (!isMounted || element === null) return
-      const isEditable = onReady !== undefined
       const options = {
         text: latestText.current,
         format,
         label,
         isEditable,
-        onChange: () => latestOnChange.current?.(),
+        onChange: (changed: string) => latestOnChange.current?.(changed),
       }
       view.current =
         compareWith === undefined ? showCode(element, options) : showComparison(element, compareWith, options)
@@ -46,7 +46,8 @@ export function CodeEditor({ text, format, label, onReady, onChange, compareWith
       view.current = undefined
     }
   }, [label, compareWith])
-  useEffect(() => view.current?.setText(text), [text])
+  // While the user types, the prop lags behind the editor.
+  useEffect(() => (isEditable ? undefined : view.current?.setText(text)), [text])
   useEffect(() => view.current?.setFormat(format), [format])
   return <div class={compareWith === undefined ? 'code' : 'code compared'} ref={host} />
 }

@@ -1,7 +1,7 @@
 /** The dialog that creates a key or directory. It never overwrites an existing one. */
 
 import { useSignal } from '@preact/signals'
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { putKey } from '../../api/keys.ts'
 import { describeWriteFailure } from '../../api/messages.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
@@ -10,7 +10,7 @@ import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 import { hrefOf } from '../../state.ts'
 import { childOf, pathOf, segmentsOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
-import { TtlFields, ttlOf } from './ttl.tsx'
+import { KEEP_TTL, TtlFields, ttlOf } from './ttl.tsx'
 
 export interface CreateProps {
   readonly session: KeysSession
@@ -22,6 +22,7 @@ export interface CreateProps {
 export function CreateDialog({ session, directory, onClose }: CreateProps) {
   const errorMessage = useSignal('')
   const isDirectory = useSignal(false)
+  const [ttl, setTtl] = useState(KEEP_TTL)
   const path = useRef<HTMLInputElement>(null)
   // Put the cursor after the directory, where the name is typed.
   useLayoutEffect(() => path.current?.setSelectionRange(-1, -1), [])
@@ -35,7 +36,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
       ? { dir: 'true' }
       : { value: String(fields.get('value')).replaceAll('\r\n', '\n') }
     try {
-      await putKey(session.cluster, key, { ...content, ...ttlOf(fields), prevExist: 'false' })
+      await putKey(session.cluster, key, { ...content, ...ttlOf(ttl), prevExist: 'false' })
       location.hash = hrefOf('keys', segmentsOf(key))
       onClose()
     } catch (error) {
@@ -79,7 +80,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
             <textarea name="value" rows={5} spellcheck={false} />
           </label>
         )}
-        <TtlFields />
+        <TtlFields choice={ttl} hasTtl={false} onChange={setTtl} />
         {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons {...SAVE_SHORTCUT_PROPS}>Create</DialogButtons>
       </form>

@@ -8,6 +8,7 @@ import { hrefOf } from '../../state.ts'
 import { ActionDialog, Actions } from './actions.tsx'
 import { ChangeHistory } from './changes.tsx'
 import { DirectoryTable } from './directory.tsx'
+import { draftOf, newDraft, setDraft } from './drafts.ts'
 import { pathOf, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
@@ -20,7 +21,7 @@ export function KeyDetail({ session }: { readonly session: KeysSession }) {
   const { path } = selected
   const fetched = selected.kind === 'found' ? selected : undefined
   const isDirectory = fetched?.node.dir === true
-  const draft = session.drafts.value.get(path)
+  const draft = draftOf(session.cluster, path)
   // The user has not selected anything yet, so do not show a permission error for the root.
   if (selected.kind === 'refused' && path === '/' && readablePaths.value.length > 0) {
     return <p class="quiet">Choose a directory.</p>
@@ -48,9 +49,11 @@ export function KeyDetail({ session }: { readonly session: KeysSession }) {
           <DirectoryTable key={`directory ${path}`} session={session} />
         </>
       )}
-      {session.activeTab.value === 'changes' && <ChangeHistory key={`changes ${path}`} session={session} path={path} />}
+      {session.activeTab.value === 'changes' && (
+        <ChangeHistory key={`changes ${session.gapCount.value} ${path}`} session={session} path={path} />
+      )}
       {session.activeTab.value === 'value' && draft !== undefined && selected.kind !== 'loading' && (
-        <ValueEditor key={`draft ${path}`} session={session} path={path} draft={draft} fetched={fetched} />
+        <ValueEditor key={`draft ${path}`} session={session} draft={draft} />
       )}
       {session.activeTab.value === 'value' && draft === undefined && fetched !== undefined && !isDirectory && (
         <ValueViewer key={`value ${path}`} session={session} node={fetched.node} />
@@ -150,7 +153,7 @@ function MissingKeyNotice({ session, path }: { readonly session: KeysSession; re
     <Notice kind="warn">
       There is no such key. It may have been deleted or have expired.{' '}
       {mayWrite(path) && (
-        <button type="button" onClick={() => session.setDraft(path, { text: '', baseIndex: undefined })}>
+        <button type="button" onClick={() => setDraft(session.cluster, path, newDraft(undefined))}>
           Create it
         </button>
       )}

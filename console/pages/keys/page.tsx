@@ -40,8 +40,19 @@ function KeyBrowser() {
   const query = useSignal('')
   const selected = session.selected.value
   const directory = selected.kind === 'found' && selected.node.dir !== true ? parentOf(selected.path) : selected.path
-  /** The directory in which the current search started. Opening a result does not start a new search. */
-  const searchRoot = useSignal<string | undefined>(undefined)
+  /** Each search has a new `id`, so that it never shows the answer of an earlier one. */
+  const search = useSignal<{ readonly id: number; readonly directory: string } | undefined>(undefined)
+  /** While a hit is open, the next search covers the directory in which it was found. */
+  const hit = useRef({ key: '', directory: '' })
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault()
+    if (query.value.startsWith('/')) location.hash = hrefOf('keys', segmentsOf(query.value))
+    else if (query.value !== '') {
+      const id = (search.value?.id ?? 0) + 1
+      search.value = { id, directory: hit.current.key === path ? hit.current.directory : directory }
+    }
+  }
+  const running = search.value
   const isEmpty = session.rows.value.length === 1 && path === '/' && selected.kind === 'found'
   return (
     <>
@@ -50,14 +61,7 @@ function KeyBrowser() {
       <div class="keys">
         <section class="side" aria-label="All keys">
           <search>
-            <form
-              class="bar"
-              onSubmit={(event) => {
-                event.preventDefault()
-                if (query.value.startsWith('/')) location.hash = hrefOf('keys', segmentsOf(query.value))
-                else searchRoot.value = query.value === '' ? undefined : directory
-              }}
-            >
+            <form class="bar" onSubmit={submit}>
               <input
                 ref={field}
                 type="search"
@@ -67,15 +71,23 @@ function KeyBrowser() {
                 value={query.value}
                 onInput={({ currentTarget }) => {
                   query.value = currentTarget.value
-                  if (query.value === '') searchRoot.value = undefined
+                  if (query.value === '' || query.value.startsWith('/')) search.value = undefined
                 }}
               />
               <button type="submit">Go</button>
             </form>
           </search>
           <ReadablePaths page="keys" paths={readablePaths.value} />
-          {searchRoot.value !== undefined && !query.value.startsWith('/') ? (
-            <Search session={session} directory={searchRoot.value} query={query.value} />
+          {running !== undefined ? (
+            <Search
+              key={running.id}
+              session={session}
+              directory={running.directory}
+              query={query.value}
+              onOpen={(key) => {
+                hit.current = { key, directory: running.directory }
+              }}
+            />
           ) : session.isAccessDenied.value ? (
             <NoAccessNotice />
           ) : (

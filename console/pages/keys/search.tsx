@@ -1,23 +1,35 @@
 /**
- * Searches the paths and values below a directory. The directory is listed once, and the listing is kept while the search is open.
+ * Searches the paths and values below a directory. Typing filters the last listing at once, and the directory is then listed again.
  */
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
+import { pause } from '../../../src/platform/backoff.ts'
+import type { ClusterTarget } from '../../api/http.ts'
 import type { KeyNode } from '../../api/keys.ts'
-import { describeError } from '../../api/messages.ts'
+import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { VirtualList } from '../../parts/virtual-list.tsx'
+import { readablePaths } from '../../permissions.ts'
 import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
-import { segmentsOf } from './paths.ts'
+import { isBelow, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural, readSubtree } from './subtree.ts'
+import { findKey } from './write.ts'
 
 /** The maximum number of matches shown. Beyond this, the user needs a narrower query. */
 const MATCHES_MAX = 10_000
 /** Characters of context around a match in a value. */
 const CONTEXT_CHARS = 30
+/** The delay between the last key press and the next listing. */
+const TYPING_PAUSE_MS = 500
+
+interface Listing {
+  readonly nodes: readonly KeyNode[]
+  /** Where the nodes are from, in words. */
+  readonly place: string
+}
 
 interface SearchMatch {
   readonly node: KeyNode
@@ -30,36 +42,36 @@ export interface SearchProps {
   readonly session: KeysSession
   readonly directory: string
   readonly query: string
+  readonly onOpen: (key: string) => void
 }
 
-export function Search({ session, directory, query }: SearchProps) {
-  const nodes = useSignal<readonly KeyNode[] | undefined>(undefined)
+export function Search({ session, directory, query, onOpen }: SearchProps) {
+  const listing = useSignal<Listing | undefined>(undefined)
   const errorMessage = useSignal('')
   useEffect(() => {
     const abortController = new AbortController()
-    nodes.value = undefined
-    errorMessage.value = ''
-    readSubtree(session.cluster, directory, abortController.signal).then(
-      (subtree) => {
-        nodes.value = subtree.nodes
-      },
-      (error: unknown) => {
-        if (!abortController.signal.aborted) errorMessage.value = describeError(error)
-      },
-    )
+    const { signal } = abortController
+    pause(listing.value === undefined ? 0 : TYPING_PAUSE_MS, signal)
+      .then(async () => {
+        listing.value = await readPermitted(session.cluster, directory, signal)
+        errorMessage.value = ''
+      })
+      .catch((error: unknown) => {
+        if (!signal.aborted) errorMessage.value = describeError(error)
+      })
     return () => abortController.abort()
-  }, [directory])
-  const all = nodes.value
-  const matches = useMemo(() => (all === undefined ? [] : findMatches(all, query, directory)), [all, query])
+  }, [query, session.gapCount.value])
+  const matches = useMemo(() => findMatches(listing.value?.nodes ?? [], query, directory), [listing.value, query])
   if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
-  if (all === undefined) return <p class="quiet">Reading the keys below {directory}…</p>
+  if (listing.value === undefined) return <p class="quiet">Reading the keys below {directory}…</p>
+  const { place } = listing.value
   const start = directory === '/' ? 1 : directory.length + 1
   return (
     <>
       <p class="quiet" role="status">
         {matches.length === 0
-          ? `No path or value below ${directory} matches.`
-          : `${matches.length >= MATCHES_MAX ? 'The first ' : ''}${plural(matches.length, 'match', 'matches')} below ${directory}`}
+          ? `No path or value ${place} matches.`
+          : `${matches.length >= MATCHES_MAX ? 'The first ' : ''}${plural(matches.length, 'match', 'matches')} ${place}`}
       </p>
       {matches.length > 0 && (
         <VirtualList
@@ -72,7 +84,7 @@ export function Search({ session, directory, query }: SearchProps) {
             const { node, pathOffset, valueOffset } = match
             return (
               <li key={node.key} class="found">
-                <a href={hrefOf('keys', segmentsOf(node.key))}>
+                <a href={hrefOf('keys', segmentsOf(node.key))} onClick={() => onOpen(node.key)}>
                   <bdi>
                     <Highlighted text={node.key.slice(start)} at={pathOffset} length={query.length} />
                   </bdi>
@@ -93,6 +105,27 @@ export function Search({ session, directory, query }: SearchProps) {
       )}
     </>
   )
+}
+
+/** Lists a directory. If the user may not, it lists the paths below it that the user may read. */
+async function readPermitted(cluster: ClusterTarget, directory: string, signal: AbortSignal): Promise<Listing> {
+  const read = async (path: string) => (await readSubtree(cluster, path, signal)).nodes
+  try {
+    return { nodes: await read(directory), place: `below ${directory}` }
+  } catch (error) {
+    const paths = readablePaths.value.filter((path) => isBelow(directory, path))
+    if (!isPermissionDenied(error) || paths.length === 0) throw error
+    const readPath = (path: string) =>
+      read(path).catch(async (reason: unknown) => {
+        if (codeOf(reason) === V2ErrorCode.notFound) return []
+        if (!isPermissionDenied(reason)) throw reason
+        // A permission may cover a single key.
+        const node = await findKey(cluster, path)
+        return node === undefined ? [] : [node, ...(node.nodes ?? [])]
+      })
+    const nodes = (await Promise.all(paths.map(readPath))).flat()
+    return { nodes, place: `in what you may read below ${directory}` }
+  }
 }
 
 function findMatches(nodes: readonly KeyNode[], query: string, directory: string): readonly SearchMatch[] {

@@ -4,10 +4,12 @@
  * The session orders listings and events so that no change is lost. It also chooses the top of the tree for users who may not read
  * everything. Hidden keys are those whose name begins with `_`. The tree's data structure is in tree-model.ts.
  */
-import { batch, type Signal, signal } from '@preact/signals'
+import { signal } from '@preact/signals'
+import { pause } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { followKeys, getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
 import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
+import { pollWhileVisible } from '../../api/polling.ts'
 import { baseNameOf, isBelow, isHidden, pathOf, segmentsOf } from './paths.ts'
 import { readExport } from './subtree.ts'
 import { isRemoval, TreeModel, type TreeRow } from './tree-model.ts'
@@ -18,13 +20,6 @@ export type SelectedKey =
   /** `fetchedMs` is the `performance.now` time from which the node's `ttl` counts. */
   | { readonly kind: 'found'; readonly path: string; readonly node: KeyNode; readonly fetchedMs: number }
   | { readonly kind: 'refused' | 'failed'; readonly path: string; readonly message: string }
-
-/** An unsaved value that the user is editing. It is kept while the user views other keys. */
-export interface ValueDraft {
-  readonly text: string
-  /** The `modifiedIndex` of the value that the draft replaces, or undefined if the key did not exist. */
-  readonly baseIndex: number | undefined
-}
 
 /** The open dialog, and the node as it was when the dialog was opened. */
 export interface DialogRequest {
@@ -37,9 +32,10 @@ export interface DialogRequest {
  * already includes them.
  */
 const BUFFERED_EVENTS_MAX = 100_000
-
-/** Drafts by cluster. They outlive this page, so that the user's text is not lost on navigation to another page. */
-const DRAFTS = new Map<string, Signal<ReadonlyMap<string, ValueDraft>>>()
+/** The pause before reads that failed after a gap are tried again. */
+const RETRY_MS = 1000
+/** No watch reports the hidden keys of a directory, so they are polled. That reads all keys below it, hence the longer pause if it is slow. */
+const hiddenPauseMs = (tookMs: number): number => Math.max(1500, 5 * tookMs)
 
 export class KeysSession {
   readonly cluster: ClusterTarget
@@ -56,27 +52,29 @@ export class KeysSession {
   /** The tab that is shown for the selected key. */
   readonly activeTab = signal<'value' | 'changes'>('value')
   readonly dialog = signal<DialogRequest | undefined>(undefined)
-  /** By path. */
-  readonly drafts: Signal<ReadonlyMap<string, ValueDraft>>
+  /** Counts the times that the watch has missed events. Whatever was read before must then be read again. */
+  readonly gapCount = signal(0)
   readonly #shutdown = new AbortController()
   /** Aborts the watch of the tree, so that it can be restarted at another directory. */
   #treeWatch = new AbortController()
   /** Aborts the separate watch of a selected hidden key, which the tree's watch does not cover. */
   #hiddenKeyWatch = new AbortController()
   readonly #listeners = new Set<(event: KeyEvent) => void>()
-  /** The index of the last event applied to the selected key. Read results older than this are ignored. */
-  #selectedEventIndex = 0
+  /** The store index at which `selected` was true. Older events and read results are ignored. */
+  #selectedIndex = 0
+  /** Changes at each gap. An answer from before it may come from another store, whose indexes mean nothing here. */
+  #epoch = 0
   #tree = new TreeModel('/')
   /** The listing of the selected directory. It is kept even when that directory is collapsed in the tree. */
   #selectedListing = new TreeModel('/')
   #treeLoaded: Promise<void> | undefined
   #bufferedEvents: KeyEvent[] = []
+  #listingsInFlight = 0
   #isUpdateScheduled = false
 
   constructor(cluster: ClusterTarget) {
     this.cluster = cluster
-    this.drafts = DRAFTS.get(cluster.base) ?? signal(new Map())
-    DRAFTS.set(cluster.base, this.drafts)
+    void pollWhileVisible(this.#shutdown.signal, () => this.#pollHiddenKeys(), hiddenPauseMs)
   }
 
   close(): void {
@@ -87,14 +85,6 @@ export class KeysSession {
   subscribe(onEvent: (event: KeyEvent) => void): () => void {
     this.#listeners.add(onEvent)
     return () => this.#listeners.delete(onEvent)
-  }
-
-  /** @param draft Undefined removes the draft, after it was saved or discarded. */
-  setDraft(path: string, draft: ValueDraft | undefined): void {
-    const drafts = new Map(this.drafts.value)
-    if (draft === undefined) drafts.delete(path)
-    else drafts.set(path, draft)
-    this.drafts.value = drafts
   }
 
   isExpanded(path: string): boolean {
@@ -118,7 +108,7 @@ export class KeysSession {
   async select(path: string): Promise<void> {
     if (this.selected.value.path !== path) this.activeTab.value = 'value'
     this.selected.value = { kind: 'loading', path }
-    this.#selectedEventIndex = 0
+    this.#selectedIndex = 0
     this.#selectedListing = new TreeModel(path)
     if (this.#isOutsideTree(path)) this.#treeLoaded = undefined
     this.#treeLoaded ??= this.#loadTree(path)
@@ -133,8 +123,9 @@ export class KeysSession {
 
   /** Reads the selected key again. The result is ignored if another key was selected meanwhile. */
   async reload(path = this.selected.value.path): Promise<void> {
+    const epoch = this.#epoch
     let next: SelectedKey
-    let index = Number.POSITIVE_INFINITY
+    let index: number | undefined
     try {
       const result = await this.#list(path)
       index = result.index
@@ -143,8 +134,8 @@ export class KeysSession {
       next = selectionFromError(path, error)
       if (next.kind === 'missing' && error instanceof HttpApiError) index = error.index
     }
-    const isCurrent = this.selected.value.path === path && !this.#shutdown.signal.aborted
-    if (isCurrent && index >= this.#selectedEventIndex) this.selected.value = next
+    if (this.selected.value.path !== path || epoch !== this.#epoch || this.#shutdown.signal.aborted) return
+    if (index === undefined || index >= this.#selectedIndex) this.#setSelected(next, index ?? 0)
   }
 
   /** Expands or collapses a directory in the tree without changing the selection. */
@@ -166,8 +157,7 @@ export class KeysSession {
     this.showsHidden.value = shows
     this.errorMessage.value = ''
     try {
-      for (const directory of new Set([...this.#tree.expandedPaths, ...this.#selectedListing.expandedPaths]))
-        await this.#list(directory)
+      for (const directory of this.#listedPaths()) await this.#relist(directory)
     } catch (error) {
       this.showsHidden.value = false
       this.errorMessage.value = isPermissionDenied(error)
@@ -218,11 +208,7 @@ export class KeysSession {
       fromIndex: index + 1,
       signal: this.#treeWatch.signal,
       onEvent: (event) => this.#handleEvent(event),
-      onGap: () => {
-        for (const directory of this.#tree.expandedPaths)
-          this.#list(directory).catch(() => this.#tree.collapse(directory))
-        this.reload().catch(() => {})
-      },
+      onGap: () => void this.#readEverythingAgain(),
       onConnection: (isConnected) => {
         this.isConnected.value = isConnected
       },
@@ -232,17 +218,47 @@ export class KeysSession {
     })
   }
 
+  /** The store may be an empty or restored one, whose index is lower than those that were seen. */
+  async #readEverythingAgain(): Promise<void> {
+    this.#epoch += 1
+    const epoch = this.#epoch
+    this.#selectedIndex = 0
+    this.#bufferedEvents = []
+    for (const tree of [this.#tree, this.#selectedListing]) tree.forgetIndexes()
+    this.#followHiddenKey(this.selected.value.path)
+    while (epoch === this.#epoch && !this.#shutdown.signal.aborted) {
+      const results = await Promise.allSettled([
+        this.reload(),
+        ...this.#listedPaths().map((path) => this.#relist(path)),
+      ])
+      if (this.selected.value.kind !== 'failed' && results.every(({ status }) => status === 'fulfilled')) break
+      await pause(RETRY_MS, this.#shutdown.signal)
+    }
+    this.gapCount.value += 1
+  }
+
+  async #pollHiddenKeys(): Promise<void> {
+    if (!this.showsHidden.value || this.children === undefined) return
+    // The warning above the page reports a member that does not answer.
+    await this.#relist(this.selected.value.path).catch(() => {})
+  }
+
   /** A watch on a parent directory omits hidden keys, so a selected hidden key needs its own watch. */
   #followHiddenKey(path: string): void {
     this.#hiddenKeyWatch.abort()
     this.#hiddenKeyWatch = new AbortController()
     const { signal } = this.#hiddenKeyWatch
     if (!isHidden(path) || this.#shutdown.signal.aborted) return
-    followKeys(this.cluster, path, { signal, onEvent: (event) => this.#handleEvent(event) }).catch(() => {})
+    followKeys(this.cluster, path, {
+      signal,
+      onEvent: (event) => this.#handleEvent(event),
+      // The watch starts at the current index, which may be later than that of the last read.
+      onConnection: (isConnected) => void (isConnected && this.reload(path)),
+    }).catch(() => {})
   }
 
   #handleEvent(event: KeyEvent): void {
-    if (this.loadingPaths.value.size > 0) {
+    if (this.#listingsInFlight > 0) {
       this.#bufferedEvents.push(event)
       if (this.#bufferedEvents.length > BUFFERED_EVENTS_MAX) this.#bufferedEvents.shift()
     }
@@ -256,46 +272,59 @@ export class KeysSession {
   #applyToSelected(event: KeyEvent): void {
     const { path, kind } = this.selected.value
     const { key, modifiedIndex } = event.node
-    const isSelectedKey = key === path
+    if (modifiedIndex <= this.#selectedIndex) return
     if (isRemoval(event)) {
-      if (!isSelectedKey && !isBelow(key, path)) return
-      this.#selectedEventIndex = modifiedIndex
-      this.selected.value = { kind: 'missing', path }
-    } else if (isSelectedKey && event.node.dir === true) this.reload(path).catch(console.error)
-    else if (isSelectedKey) {
-      const before = this.selected.value
-      if (before.kind === 'found' && before.node.modifiedIndex >= modifiedIndex) return
-      this.#selectedEventIndex = modifiedIndex
-      this.selected.value = { kind: 'found', path, node: event.node, fetchedMs: performance.now() }
-    } else if (kind === 'missing' && isBelow(path, key)) this.reload(path).catch(console.error)
+      if (key === path || isBelow(key, path)) this.#setSelected({ kind: 'missing', path }, modifiedIndex)
+    } else if (key === path && event.node.dir !== true)
+      this.#setSelected({ kind: 'found', path, node: event.node, fetchedMs: performance.now() }, modifiedIndex)
+    else if (key === path || (kind === 'missing' && isBelow(path, key))) this.reload(path).catch(console.error)
   }
 
-  /** Reads a key. If it is a directory, it is also expanded in the tree. */
-  async #list(path: string): Promise<{ readonly node: KeyNode; readonly index: number }> {
-    this.loadingPaths.value = new Set([...this.loadingPaths.value, path])
+  #setSelected(selected: SelectedKey, index: number): void {
+    this.#selectedIndex = index
+    this.selected.value = selected
+  }
+
+  #listedPaths(): readonly string[] {
+    return [...new Set([...this.#tree.expandedPaths, ...this.#selectedListing.expandedPaths])]
+  }
+
+  /** Lists a directory again without expanding it. If it is gone, so is its listing. */
+  async #relist(path: string): Promise<void> {
     try {
+      if ((await this.#list(path, false)).node.dir === true) return
+    } catch (error) {
+      if (selectionFromError(path, error).kind !== 'missing') throw error
+    }
+    this.#tree.collapse(path)
+    // Events reach the tree only through the listing of its top.
+    if (path === this.#tree.top) this.#tree.setListing(path, [], 0)
+  }
+
+  /** Reads a key. If it is a directory, its listings are replaced. */
+  async #list(path: string, expands = true): Promise<{ readonly node: KeyNode; readonly index: number }> {
+    const epoch = this.#epoch
+    this.#listingsInFlight += 1
+    if (expands) this.loadingPaths.value = new Set([...this.loadingPaths.value, path])
+    try {
+      const showsHidden = this.showsHidden.value
       const { node, index } = await readKey(this.cluster, path, this.#shutdown.signal)
       if (node.dir !== true) return { node, index }
       const { nodes = [], ...directory } = node
-      const hidden = this.showsHidden.value ? await this.#listHiddenKeys(path) : []
-      if (!this.#isOutsideTree(path)) {
-        this.#tree.setListing(path, [...nodes, ...hidden], index)
-        for (const event of this.#bufferedEvents) this.#tree.apply(event)
+      const hidden = showsHidden ? await this.#listHiddenKeys(path) : []
+      if (epoch !== this.#epoch || showsHidden !== this.showsHidden.value) return await this.#list(path, expands)
+      const fill = (tree: TreeModel): void => {
+        tree.setListing(path, [...nodes, ...hidden], index)
+        for (const event of this.#bufferedEvents) tree.apply(event)
       }
-      if (path === this.selected.value.path) {
-        this.#selectedListing = new TreeModel(path)
-        this.#selectedListing.setListing(path, [...nodes, ...hidden], index)
-        for (const event of this.#bufferedEvents) this.#selectedListing.apply(event)
-      }
+      if (!this.#isOutsideTree(path) && (expands || this.isExpanded(path))) fill(this.#tree)
+      if (path === this.selected.value.path) fill(this.#selectedListing)
       return { node: directory, index }
     } finally {
-      const stillLoading = new Set(this.loadingPaths.value)
-      stillLoading.delete(path)
-      batch(() => {
-        this.loadingPaths.value = stillLoading
-        this.#scheduleRowsUpdate()
-      })
-      if (stillLoading.size === 0) this.#bufferedEvents = []
+      this.#listingsInFlight -= 1
+      if (this.#listingsInFlight === 0) this.#bufferedEvents = []
+      if (expands) this.loadingPaths.value = new Set([...this.loadingPaths.value].filter((other) => other !== path))
+      this.#scheduleRowsUpdate()
     }
   }
 

@@ -22,7 +22,7 @@ export interface TreeRow {
 interface ExpandedDirectory {
   readonly entries: TreeRow[]
   /** The store index of the listing. Events up to this index are already included. */
-  readonly index: number
+  index: number
 }
 
 /** Characters of a value that are kept for its row. */
@@ -77,6 +77,11 @@ export class TreeModel {
   collapse(path: string): void {
     for (const expandedPaths of this.#listings.keys())
       if (expandedPaths === path || isBelow(path, expandedPaths)) this.#listings.delete(expandedPaths)
+  }
+
+  /** Makes every listing accept all further events, whatever their indexes. */
+  forgetIndexes(): void {
+    for (const listing of this.#listings.values()) listing.index = 0
   }
 
   apply(event: KeyEvent): void {

@@ -11,9 +11,8 @@ export interface FetchedNode {
   readonly fetchedMs: number
 }
 
-/** The remaining TTL in seconds, measured with the monotonic clock. Undefined if the key does not expire. */
-export function secondsLeft({ node, fetchedMs }: FetchedNode): number | undefined {
-  if (node.expiration === undefined) return undefined
+/** The remaining TTL in seconds, measured with the monotonic clock. */
+function secondsLeft({ node, fetchedMs }: FetchedNode): number {
   return Math.max(0, Math.ceil((node.ttl ?? 0) - (performance.now() - fetchedMs) / 1000))
 }
 
@@ -25,11 +24,11 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** @param onOverdue Called when the TTL has run out and the key is still shown. */
 export function Countdown({ fetched, onOverdue }: { readonly fetched: FetchedNode; readonly onOverdue: () => void }) {
-  const remainingSeconds = useSignal(secondsLeft(fetched) ?? 0)
+  const remainingSeconds = useSignal(secondsLeft(fetched))
   useEffect(() => {
-    remainingSeconds.value = secondsLeft(fetched) ?? 0
+    remainingSeconds.value = secondsLeft(fetched)
     const tickTimer = setInterval(() => {
-      remainingSeconds.value = secondsLeft(fetched) ?? 0
+      remainingSeconds.value = secondsLeft(fetched)
     }, 250)
     const overdueTimer = setTimeout(
       onOverdue,
@@ -43,39 +42,58 @@ export function Countdown({ fetched, onOverdue }: { readonly fetched: FetchedNod
   return <span class="countdown">{formatDuration(remainingSeconds.value)}</span>
 }
 
-/** The form fields `life` (keep the TTL, no expiry, or a new TTL) and `seconds`. */
-export function TtlFields({ fetched }: { readonly fetched?: FetchedNode | undefined }) {
-  const hasTtl = fetched?.node.expiration !== undefined
-  const ttlMode = useSignal(hasTtl ? 'keep' : 'forever')
+/** The TTL that the user wants for a write. `seconds` is the text of that field. */
+export interface TtlChoice {
+  readonly mode: 'keep' | 'forever' | 'seconds'
+  readonly seconds: string
+}
+
+export const KEEP_TTL: TtlChoice = { mode: 'keep', seconds: '' }
+
+interface TtlFieldsProps {
+  readonly choice: TtlChoice
+  readonly hasTtl: boolean
+  readonly onChange: (choice: TtlChoice) => void
+}
+
+export function TtlFields({ choice, hasTtl, onChange }: TtlFieldsProps) {
   return (
     <div class="fields">
       <label>
         Time to live
         <select
-          name="life"
-          value={ttlMode.value}
-          onChange={({ currentTarget }) => {
-            ttlMode.value = currentTarget.value
-          }}
+          value={choice.mode === 'forever' && !hasTtl ? 'keep' : choice.mode}
+          onChange={({ currentTarget }) => onChange({ ...choice, mode: currentTarget.value as TtlChoice['mode'] })}
         >
-          {hasTtl && <option value="keep">Keep the remaining TTL</option>}
-          <option value="forever">No expiry</option>
+          {/* A key without a TTL starts in this mode too, so that a TTL which is added during the edit stays. */}
+          <option value="keep">{hasTtl ? 'Keep the remaining TTL' : 'No expiry'}</option>
+          {hasTtl && <option value="forever">No expiry</option>}
           <option value="seconds">Seconds…</option>
         </select>
       </label>
-      {ttlMode.value === 'seconds' && (
+      {choice.mode === 'seconds' && (
         <label>
           Seconds
-          <input name="seconds" type="number" min="1" max="3153600000" step="1" required inputMode="numeric" />
+          <input
+            type="number"
+            min="1"
+            max="3153600000"
+            required
+            inputMode="numeric"
+            value={choice.seconds}
+            onInput={({ currentTarget }) => onChange({ ...choice, seconds: currentTarget.value })}
+          />
         </label>
       )}
     </div>
   )
 }
 
-/** Reads the `ttl` of a write from a form with `TtlFields`. It is omitted for no expiry, since a write without a TTL removes the old one. */
-export function ttlOf(fields: FormData, fetched?: FetchedNode): { readonly ttl?: string } {
-  if (fields.get('life') === 'seconds') return { ttl: String(fields.get('seconds')) }
-  const remainingSeconds = fields.get('life') === 'keep' && fetched !== undefined ? secondsLeft(fetched) : undefined
-  return remainingSeconds === undefined ? {} : { ttl: `${Math.max(1, remainingSeconds)}` }
+/**
+ * The `ttl` field of a write. It is omitted for no expiry, since a write without a TTL removes the old one.
+ * @param replaced The version that the write replaces, freshly read.
+ */
+export function ttlOf({ mode, seconds }: TtlChoice, replaced?: KeyNode): { readonly ttl?: string } {
+  if (mode === 'seconds') return { ttl: seconds }
+  return mode === 'keep' && replaced?.expiration !== undefined ? { ttl: `${Math.max(1, replaced.ttl ?? 0)}` } : {}
 }

@@ -4,169 +4,136 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect, useRef } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { KeyNode } from '../../api/keys.ts'
 import { describeWriteFailure, mayBeApplied } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { SAVE_SHORTCUT_PROPS } from '../../shortcuts.ts'
 import { CodeEditor } from './code.tsx'
 import type { CodeView } from './code-view.ts'
-import { findSyntaxError, guessFormat, indentJson, type ValueFormat } from './formats.ts'
+import { conflictOf, draftOf, setDraft, type ValueDraft } from './drafts.ts'
+import { guessFormat, indentJson } from './formats.ts'
 import { baseNameOf } from './paths.ts'
-import type { KeysSession, ValueDraft } from './session.ts'
-import { type FetchedNode, TtlFields, ttlOf } from './ttl.tsx'
-import { FormatSelect } from './value.tsx'
+import type { KeysSession } from './session.ts'
+import { TtlFields, ttlOf } from './ttl.tsx'
+import { FormatSelect, useSyntaxError } from './value.tsx'
 import { findKey, writeValue } from './write.ts'
 
 /** The delay between the last key press and the syntax check. */
 const SYNTAX_CHECK_DELAY_MS = 300
+/** A save is tried again when a renewal comes between its read and its write. */
+const SAVE_ATTEMPTS_MAX = 20
 
-export interface ValueEditorProps {
-  readonly session: KeysSession
-  readonly path: string
-  readonly draft: ValueDraft
-  /** The key's current state, or undefined if it does not exist. */
-  readonly fetched: FetchedNode | undefined
-}
-
-export function ValueEditor({ session, path, draft, fetched }: ValueEditorProps) {
-  const view = useRef<CodeView | undefined>(undefined)
-  const format = useSignal<ValueFormat>(guessFormat(baseNameOf(path), draft.text))
-  const syntaxError = useSignal('')
+export function ValueEditor({ session, draft }: { readonly session: KeysSession; readonly draft: ValueDraft }) {
+  const { cluster } = session
+  const selected = session.selected.value
+  const { path } = selected
+  /** Undefined until the editor's code has loaded. */
+  const view = useSignal<CodeView | undefined>(undefined)
+  const [format, setFormat] = useState(() => guessFormat(baseNameOf(path), draft.text))
+  const syntaxError = useSyntaxError(draft.text, format, SYNTAX_CHECK_DELAY_MS)
   const errorMessage = useSignal('')
-  /** Whether the editor has loaded. Its code is loaded on demand. */
-  const isReady = useSignal(false)
   const isSaving = useSignal(false)
-  /** The concurrently written version to compare with, or undefined if there is no conflict. */
-  const conflictingNode = useSignal<KeyNode | undefined>(undefined)
-  const checkTimer = useRef<ReturnType<typeof setTimeout> | undefined>(undefined)
-  const baseIndex = useRef(draft.baseIndex)
-  /** The stored value that the user last saw. */
-  const baseValue = useRef(fetched?.node.modifiedIndex === draft.baseIndex ? fetched?.node.value : undefined)
   /** The value of a save that may have been applied. */
   const unconfirmedValue = useRef<string | null>(null)
-  const currentText = (): string => view.current?.text() ?? draft.text
-  const scheduleSyntaxCheck = (): void => {
-    clearTimeout(checkTimer.current)
-    const timer = setTimeout(() => {
-      findSyntaxError(currentText(), format.value).then((found) => {
-        // A later check may have started while this one was loading its parser.
-        if (checkTimer.current === timer) syntaxError.value = found
-      }, console.error)
-    }, SYNTAX_CHECK_DELAY_MS)
-    checkTimer.current = timer
+  const update = (change: Partial<ValueDraft>): void => {
+    const latest = draftOf(cluster, path)
+    if (latest !== undefined) setDraft(cluster, path, { ...latest, ...change })
   }
-  useEffect(() => {
-    scheduleSyntaxCheck()
-    return () => {
-      clearTimeout(checkTimer.current)
-      // Save the draft, so that the text is still there when the user returns from another key.
-      if (session.drafts.value.has(path)) session.setDraft(path, { text: currentText(), baseIndex: baseIndex.current })
+  const compareWith = (base: KeyNode | undefined): void => update({ base, isComparing: base !== undefined })
+  const write = async (saved: ValueDraft): Promise<void> => {
+    for (let attempt = 0; attempt < SAVE_ATTEMPTS_MAX; attempt += 1) {
+      // A renewal sends no event, so the TTL that the page shows may be old.
+      const stored = await findKey(cluster, path)
+      if (conflictOf(saved, stored) !== undefined) {
+        compareWith(stored)
+        if (stored === undefined)
+          errorMessage.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
+        return
+      }
+      if (await writeValue(cluster, path, stored?.modifiedIndex, { value: saved.text, ...ttlOf(saved.ttl, stored) }))
+        return setDraft(cluster, path, undefined)
     }
-  }, [])
-  const showConflict = (current: KeyNode | undefined): void => {
-    const text = currentText()
-    conflictingNode.value = current
-    baseIndex.current = current?.modifiedIndex
-    baseValue.current = current?.value
-    session.setDraft(path, { text, baseIndex: baseIndex.current })
+    errorMessage.value = 'Nothing was written: another client keeps writing this key. Try again, or stop that client.'
   }
   const save = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
-    const form = { value: currentText(), ...ttlOf(new FormData(event.currentTarget as HTMLFormElement), fetched) }
+    // The prop lacks what was typed since the last render.
+    const saved = draftOf(cluster, path) ?? draft
     isSaving.value = true
     errorMessage.value = ''
     try {
-      while (!(await writeValue(session.cluster, path, baseIndex.current, form))) {
-        const current = await findKey(session.cluster, path)
-        if (current?.value === undefined || current.value !== baseValue.current) {
-          showConflict(current)
-          if (current === undefined) {
-            errorMessage.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
-          }
-          return
-        }
-        // Only the TTL was renewed, which programs do every few seconds. This is not a conflict, so retry.
-        baseIndex.current = current.modifiedIndex
-      }
-      session.setDraft(path, undefined)
+      await write(saved)
       await session.reload(path)
     } catch (error) {
-      if (mayBeApplied(error)) unconfirmedValue.current = form.value
+      if (mayBeApplied(error)) unconfirmedValue.current = saved.text
       errorMessage.value = describeWriteFailure(error)
     } finally {
       isSaving.value = false
     }
   }
-  const current = fetched?.node
-  const hasChanged =
-    current?.modifiedIndex !== baseIndex.current && (current === undefined || current.value !== baseValue.current)
-  const hasConflict = hasChanged && !isSaving.value
-  const isApplied = hasConflict && current?.value === unconfirmedValue.current
+  // A key that could not be read need not be gone.
+  const current = selected.kind === 'found' ? selected.node : selected.kind === 'missing' ? undefined : draft.base
+  const conflict = isSaving.value ? undefined : conflictOf(draft, current)
+  const isApplied = conflict !== undefined && current?.value === unconfirmedValue.current
+  const canSave = !isSaving.value && conflict === undefined
   return (
     <form class="value" aria-label="Edit value" onSubmit={save}>
       <div class="bar">
-        <FormatSelect
-          format={format.value}
-          onSelect={(next) => {
-            format.value = next
-            scheduleSyntaxCheck()
-          }}
-        />
-        {format.value === 'json' && (
+        <FormatSelect format={format} onSelect={setFormat} />
+        {format === 'json' && (
           <button
             type="button"
-            disabled={!isReady.value || syntaxError.value !== ''}
-            onClick={() => view.current?.setText(indentJson(currentText()))}
+            disabled={view.value === undefined || syntaxError !== ''}
+            onClick={() => view.value?.setText(indentJson(draft.text))}
           >
             Indent
           </button>
         )}
       </div>
-      {hasConflict && (
+      {conflict !== undefined && (
         <Notice kind="warn">
-          {current === undefined ? (
-            'This key was deleted meanwhile. '
-          ) : (
-            <>
-              {isApplied ? 'Your save was applied after all' : 'Somebody changed this key while you were editing'}{' '}
-              (index {current.modifiedIndex}).{' '}
-            </>
-          )}
-          <button type="button" onClick={() => showConflict(current)}>
+          {describeConflict(conflict, current, isApplied)}{' '}
+          <button type="button" onClick={() => compareWith(current)}>
             {current === undefined ? 'Recreate it with this value' : 'Compare both versions'}
           </button>
         </Notice>
       )}
-      {conflictingNode.value !== undefined && !hasConflict && (
+      {draft.isComparing && conflict === undefined && (
         <Notice kind="warn">
-          Nothing was written: somebody else changed this key first. The current value is red, yours is green. Edit
-          yours and save, or cancel to keep theirs.
+          Nothing was written: somebody else changed this key first. The current value is red, yours is green. The key
+          has {current?.expiration === undefined ? 'no' : 'a'} TTL. Edit yours and save, or cancel to keep theirs.
         </Notice>
       )}
-      {syntaxError.value !== '' && <Notice kind="warn">{syntaxError.value}</Notice>}
+      {syntaxError !== '' && <Notice kind="warn">{syntaxError}</Notice>}
       <CodeEditor
         text={draft.text}
-        format={format.value}
+        format={format}
         label="New value"
-        compareWith={conflictingNode.value?.value}
+        compareWith={draft.isComparing ? draft.base?.value : undefined}
         onReady={(ready) => {
-          view.current = ready
-          isReady.value = true
+          view.value = ready
           ready.focus()
         }}
-        onChange={scheduleSyntaxCheck}
+        onChange={(text) => update({ text })}
       />
-      <TtlFields fetched={fetched} />
+      <TtlFields choice={draft.ttl} hasTtl={current?.expiration !== undefined} onChange={(ttl) => update({ ttl })} />
       {errorMessage.value !== '' && !isApplied && <Notice kind="bad">{errorMessage.value}</Notice>}
       <div class="buttons">
-        <button type="button" onClick={() => session.setDraft(path, undefined)}>
+        <button type="button" onClick={() => setDraft(cluster, path, undefined)}>
           Cancel
         </button>
-        <button type="submit" class="main" {...SAVE_SHORTCUT_PROPS} disabled={isSaving.value || hasConflict}>
-          {baseIndex.current === undefined ? 'Create' : 'Save'}
+        <button type="submit" class="main" {...SAVE_SHORTCUT_PROPS} disabled={!canSave}>
+          {draft.base === undefined ? 'Create' : 'Save'}
         </button>
       </div>
     </form>
   )
+}
+
+function describeConflict(conflict: 'value' | 'ttl', current: KeyNode | undefined, isApplied: boolean): string {
+  if (current === undefined) return 'This key was deleted meanwhile.'
+  if (isApplied) return `Your save was applied after all (index ${current.modifiedIndex}).`
+  const what = conflict === 'ttl' ? 'the TTL of this key' : 'this key'
+  return `Somebody changed ${what} while you were editing (index ${current.modifiedIndex}).`
 }

@@ -9,6 +9,7 @@ import { Notice } from '../../parts/notice.tsx'
 import { mayWrite } from '../../permissions.ts'
 import { CodeEditor } from './code.tsx'
 import { download } from './copy.ts'
+import { newDraft, setDraft } from './drafts.ts'
 import { findSyntaxError, guessFormat, indentJson, isBinary, type ValueFormat } from './formats.ts'
 import { baseNameOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
@@ -28,18 +29,9 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
   const isLong = value.length > EDITABLE_CHARS_MAX
   const chosenFormat = useSignal<ValueFormat | undefined>(undefined)
   const isIndented = useSignal(false)
-  const syntaxError = useSignal('')
   const format = chosenFormat.value ?? guessFormat(baseNameOf(node.key), value)
-  useEffect(() => {
-    let isCurrent = true
-    findSyntaxError(value, format).then((found) => {
-      if (isCurrent) syntaxError.value = found
-    }, console.error)
-    return () => {
-      isCurrent = false
-    }
-  }, [value, format])
-  const canIndent = format === 'json' && syntaxError.value === ''
+  const syntaxError = useSyntaxError(value, format, 0)
+  const canIndent = format === 'json' && syntaxError === ''
   const text = isLong ? value.slice(0, EXCERPT_CHARS) : canIndent && isIndented.value ? indentJson(value) : value
   return (
     <section class="value" aria-label="Value">
@@ -71,7 +63,7 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
             type="button"
             class="main"
             disabled={isLong}
-            onClick={() => session.setDraft(node.key, { text: value, baseIndex: node.modifiedIndex })}
+            onClick={() => setDraft(session.cluster, node.key, newDraft(node))}
           >
             Edit
           </button>
@@ -90,7 +82,7 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
         </Notice>
       )}
       <Masked path={node.key} values={[value]}>
-        {syntaxError.value !== '' && <Notice kind="warn">{syntaxError.value}</Notice>}
+        {syntaxError !== '' && <Notice kind="warn">{syntaxError}</Notice>}
         {value === '' ? (
           <p class="quiet">The value is empty.</p>
         ) : (
@@ -99,6 +91,25 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
       </Masked>
     </section>
   )
+}
+
+/** The text's syntax error, or an empty string. @param delayMs How long the text must stay the same before it is checked. */
+export function useSyntaxError(text: string, format: ValueFormat, delayMs: number): string {
+  const syntaxError = useSignal('')
+  useEffect(() => {
+    // A later check may start while this one is loading its parser.
+    let isCurrent = true
+    const timer = setTimeout(() => {
+      findSyntaxError(text, format).then((found) => {
+        if (isCurrent) syntaxError.value = found
+      }, console.error)
+    }, delayMs)
+    return () => {
+      isCurrent = false
+      clearTimeout(timer)
+    }
+  }, [text, format])
+  return syntaxError.value
 }
 
 export function FormatSelect({

@@ -2,9 +2,12 @@
  * Conditional writes and deletes. They succeed only if the key is still at the version that the user saw, so that no concurrent change is
  * lost.
  */
-import type { ClusterTarget } from '../../api/http.ts'
+import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
+
+/** A read before a write must end even if the member hangs, or the write's button would stay disabled. */
+const READ_MS_MAX = 30_000
 
 /** Returns false, with nothing written, if another client changed the key first. */
 export async function writeValue(
@@ -35,9 +38,11 @@ async function unlessChanged(write: () => Promise<unknown>): Promise<boolean> {
 
 /** Returns the current node, or undefined if the key does not exist. */
 export async function findKey(cluster: ClusterTarget, key: string): Promise<KeyNode | undefined> {
+  const deadline = AbortSignal.timeout(READ_MS_MAX)
   try {
-    return (await getKey(cluster, key)).node
+    return (await getKey(cluster, key, {}, deadline)).node
   } catch (error) {
+    if (deadline.aborted) throw new HttpApiError(0, 'The server does not answer.')
     if (codeOf(error) === V2ErrorCode.notFound) return undefined
     throw error
   }

@@ -6,13 +6,16 @@ import { keysText, type Rollout, type SinceGood } from '../../../src/attention/s
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ChangeInfo, Version } from '../../../src/rollout/records.ts'
-import { type ParticipantStatus, progressText, shortId } from '../../../src/rollout/status.ts'
+import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
 import { formatDateTime, formatInteger, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { mayWrite, mayWriteBelow } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
+import { PlannedChanges, type RevertPlan } from '../keys/revert-dialog.tsx'
 
 const COPIES_SHOWN_MAX = 200
-const PHASE_TONES = { done: 'good', rolling: 'warn', stopped: 'bad' } as const
+/** The CSS class for each condition. Cards are listed in this order. */
+export const CONDITION_TONES = { stopped: 'bad', unhealthy: 'bad', degraded: 'warn', rolling: 'warn', done: 'good' }
 /** The CSS class for each state. The table lists the states in this order. */
 const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   refused: 'bad',
@@ -25,20 +28,30 @@ const TONES: Readonly<Record<ParticipantStatus['state'], string>> = {
   'held back': '',
 }
 
+/** What would take a stopped rollout back, or why that is not known. */
+export type Difference = RevertPlan | string
+
 interface GroupCardProps {
   readonly rollout: Rollout
   /** Undefined until it has been read, and for a rollout that no copy has refused. */
   readonly sinceGood: SinceGood | undefined
+  readonly difference: Difference | undefined
+  readonly onTakeBack: () => void
 }
 
-export function GroupCard({ rollout: { status, refused }, sinceGood }: GroupCardProps) {
+export function GroupCard({ rollout: { status, refused }, sinceGood, difference, onTakeBack }: GroupCardProps) {
   const { group, paths, phase, target, good: lastGood, failure, updated: updatedCount } = status
   const copies = Object.keys(TONES).flatMap((state) => status.copies.filter((copy) => copy.state === state))
+  const condition = conditionOf(status)
+  const canTakeBack =
+    sinceGood?.revert !== undefined &&
+    paths.some((path) => mayWrite(path) || mayWriteBelow(path)) &&
+    (difference === undefined || (typeof difference !== 'string' && difference.changes.length > 0))
   return (
     <section class="card rollout" aria-label={group}>
       <header>
         <h2>{group}</h2>
-        <span class={`tag health ${PHASE_TONES[phase]}`}>{phase}</span>
+        <span class={`tag health ${CONDITION_TONES[condition]}`}>{condition}</span>
         <span class="quiet">{progressText(status)}</span>
       </header>
       {phase === 'rolling' && (
@@ -56,6 +69,14 @@ export function GroupCard({ rollout: { status, refused }, sinceGood }: GroupCard
             </p>
           )}
         </Notice>
+      )}
+      {difference !== undefined && <DifferenceView difference={difference} />}
+      {canTakeBack && (
+        <p>
+          <button type="button" class="main" onClick={onTakeBack}>
+            Take back…
+          </button>
+        </p>
       )}
       <dl>
         <dt>Follows</dt>
@@ -100,6 +121,29 @@ export function GroupCard({ rollout: { status, refused }, sinceGood }: GroupCard
         </p>
       )}
     </section>
+  )
+}
+
+/** The phase, unless it would reassure wrongly: a rollout is done even if the copies that have its version are unhealthy. */
+export function conditionOf({ phase, updated, copies }: RolloutStatus): keyof typeof CONDITION_TONES {
+  if (phase !== 'done') return phase
+  if (updated === 0) return 'unhealthy'
+  return updated < copies.length ? 'degraded' : 'done'
+}
+
+function DifferenceView({ difference }: { readonly difference: Difference }) {
+  if (typeof difference === 'string')
+    return (
+      <p class="quiet">
+        The difference from the last good version is not known: {difference.replace('nothing was written: ', '')}
+      </p>
+    )
+  if (difference.changes.length === 0) return <p class="quiet">The keys have the values of the last good version.</p>
+  return (
+    <div>
+      <h3>Difference from the last good version</h3>
+      <PlannedChanges plan={difference} showsPast />
+    </div>
   )
 }
 

@@ -14,14 +14,22 @@ import { pollWhileVisible } from '../../api/polling.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
 import { readableGroups } from '../../permissions.ts'
-import { cluster, loginVersion, routeSegments } from '../../state.ts'
+import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
 import { RolloutCards } from './cards.tsx'
+import { conditionOf } from './group.tsx'
 
 export function RolloutsPage() {
+  const [group = ''] = routeSegments.value
+  return <RolloutList key={group} group={group} />
+}
+
+/** @param group Empty for all groups. */
+function RolloutList({ group }: { readonly group: string }) {
+  const query = useSignal('')
   const rollouts = useSignal<readonly Rollout[] | undefined>(undefined)
   const errorMessage = useSignal('')
   const currentCluster = cluster.value
-  const directory = [ROLLOUTS_DIR, ...routeSegments.value.slice(0, 1).filter(Boolean), ''].join('/')
+  const directory = group === '' ? `${ROLLOUTS_DIR}/` : `${ROLLOUTS_DIR}/${group}/`
   useEffect(() => {
     const abortController = new AbortController()
     void pollWhileVisible(abortController.signal, async () => {
@@ -50,20 +58,52 @@ export function RolloutsPage() {
     })
     return () => abortController.abort()
   }, [currentCluster, directory, loginVersion.value])
+  const all = rollouts.value ?? []
+  const shown = all.filter((rollout) => matches(rollout, query.value))
   return (
     <>
       <h1>Rollouts</h1>
+      <label>
+        Search
+        <input
+          type="search"
+          placeholder="Group, path, copy, state or reason"
+          value={query.value}
+          onInput={({ currentTarget }) => {
+            query.value = currentTarget.value
+          }}
+        />
+      </label>
       <ReadablePaths page="rollouts" paths={readableGroups.value} />
-      {errorMessage.value !== '' && (routeSegments.value[0] || readableGroups.value.length === 0) && (
+      {errorMessage.value !== '' && (group !== '' || readableGroups.value.length === 0) && (
         <Notice kind="bad">{errorMessage.value}</Notice>
       )}
-      {rollouts.value?.length === 0 && (
+      {rollouts.value?.length === 0 && group !== '' && (
+        <Notice kind="warn">
+          No copy runs in the group <bdi>{group}</bdi>. Check the name, or{' '}
+          <a href={hrefOf('rollouts')}>see all groups</a>.
+        </Notice>
+      )}
+      {rollouts.value?.length === 0 && group === '' && (
         <section class="card rollout">
           <p>No copy runs in a group. Copies that do take each change in turns, and a bad change stops at the first.</p>
           <code>muster env /app --group web -- ./web</code>
         </section>
       )}
-      <RolloutCards rollouts={rollouts.value ?? []} />
+      {all.length > 0 && shown.length === 0 && <p class="quiet">No rollout matches.</p>}
+      <RolloutCards rollouts={shown} />
     </>
   )
+}
+
+function matches({ status }: Rollout, query: string): boolean {
+  const { group, paths, failure, warning, copies } = status
+  const ofCopies = copies.flatMap(({ name, state, reason }) => [name, state, reason])
+  const text = [group, ...paths, conditionOf(status), failure?.copy, failure?.reason, warning, ...ofCopies]
+    .join(' ')
+    .toLowerCase()
+  return query
+    .toLowerCase()
+    .split(' ')
+    .every((word) => text.includes(word))
 }
