@@ -5,9 +5,12 @@
  * Key requests fail as they do during an election (500 with error 301), which etcd client libraries treat as temporary: the Go client moves
  * on to the next member, and Patroni retries. Each connection is closed after its response, so that no client stays attached to a member
  * that is not serving.
+ *
+ * It serves the console too, because an operator needs that most when a member does not come back.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { FastifyInstance } from 'fastify'
 import { ERRORS, ErrorCode } from '../api.ts'
 import type { Log } from '../platform/logger.ts'
 import { withHostCheck } from './access/host-whitelist.ts'
@@ -15,7 +18,9 @@ import { metricsOnly } from './access/metrics-only.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { VERSION_BODY } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
+import { type ConsoleRoutesOptions, consoleRoutes, isConsoleRequest } from './muster/console.ts'
 import { sendAndClose } from './response/send.ts'
+import { baseApp } from './routing/base-app.ts'
 
 /** The startup progress of a member that is not serving yet. */
 export interface LoadingProgress {
@@ -32,7 +37,9 @@ export interface LoadingProgress {
 export interface QuorumlessMember {
   /** Returns the fields of `/muster/v1/status` that identify the member and show how recent its data is. */
   status(): object
-  /** Passes a request for `/muster/v1/snapshot` to the member's main server. */
+  /** Whether the member's own copy of the users can decide who may see the cluster's report. */
+  canCheckLogins(): boolean
+  /** Passes a request to the member's main server, which checks the caller's access as usual. */
   handleRequest(request: IncomingMessage, response: ServerResponse): void
 }
 
@@ -47,10 +54,14 @@ export interface LoadingServerOptions {
   readonly name: string
   /** muster's own version. */
   readonly version: string
+  readonly console?: ConsoleRoutesOptions
   readonly getProgress: () => LoadingProgress
   /** Returns the member if it has loaded its data but cannot reach a quorum. */
   readonly quorumlessMember?: () => QuorumlessMember | undefined
 }
+
+/** What the console's first page reads: the members, and the login that they may require. None of these needs a quorum. */
+const CLUSTER_PAGE_PATHS = ['/muster/v1/cluster', '/muster/v1/user', '/v2/auth/enable']
 
 const JSON_HEADERS = ['Content-Type', 'application/json']
 const METRICS_HEADERS = ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8']
@@ -63,15 +74,20 @@ export class LoadingServer {
 
   constructor(options: LoadingServerOptions) {
     const limits = { ...HTTP_LIMITS, ...options.limits }
+    let consoleApp: FastifyInstance | undefined
     const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const quorumlessMember = options.quorumlessMember?.()
-      if (quorumlessMember !== undefined && request.url?.split('?', 1)[0] === '/muster/v1/snapshot') {
+      if (quorumlessMember !== undefined && isServedWithoutQuorum(request, quorumlessMember)) {
         response.shouldKeepAlive = false
         quorumlessMember.handleRequest(request, response)
-        return
+      } else if (options.console !== undefined && options.console.mode !== 'off' && isConsoleRequest(request)) {
+        response.shouldKeepAlive = false
+        consoleApp ??= baseApp().register(consoleRoutes, options.console)
+        void consoleApp.ready().then(() => consoleApp?.routing(request, response))
+      } else {
+        const { status, headers, body } = responseFor(request.url ?? '/', options)
+        sendAndClose(response, status, headers, request.method === 'HEAD' ? '' : body)
       }
-      const { status, headers, body } = responseFor(request.url ?? '/', options)
-      sendAndClose(response, status, headers, request.method === 'HEAD' ? '' : body)
     }
     const { log, makeSecureServer } = options
     const sharedOptions = {
@@ -91,6 +107,12 @@ export class LoadingServer {
   async close(): Promise<void> {
     await Promise.all([this.clients.close(0), this.metrics.close(0)])
   }
+}
+
+function isServedWithoutQuorum({ method, url = '' }: IncomingMessage, member: QuorumlessMember): boolean {
+  const [path = ''] = url.split('?', 1)
+  if (path === '/muster/v1/snapshot') return true
+  return method === 'GET' && CLUSTER_PAGE_PATHS.includes(path) && member.canCheckLogins()
 }
 
 function responseFor(

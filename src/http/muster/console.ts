@@ -5,6 +5,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
 import { extname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
@@ -45,10 +46,9 @@ export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutes
   const { mode, folder, clusters } = options
   if (mode === 'off') return
   let files: ReadonlyMap<string, Buffer> | undefined
-  app.all('/', FOR_ANYONE, ({ method, headers }, reply) => {
-    // Browsers, which request HTML, are redirected. Other clients get etcd's 404.
-    if (method === 'GET' && headers.accept?.includes('text/html'))
-      reply.header('vary', 'Accept').redirect(PATH.slice(1))
+  app.all('/', FOR_ANYONE, ({ raw }, reply) => {
+    // Other clients get etcd's 404.
+    if (isNavigation(raw)) reply.header('vary', 'Accept').redirect(PATH.slice(1))
     else replyNotFound(reply)
   })
   app.get(PATH.slice(0, -1), FOR_ANYONE, (_, reply) => reply.redirect('console/'))
@@ -70,6 +70,18 @@ export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutes
     return reply.type(TYPES[extname(name)] ?? 'application/octet-stream').send(body)
   }
   app.route({ method: ['GET', 'HEAD'], url: `${PATH}*`, ...FOR_ANYONE, handler })
+}
+
+/** Whether the request is for a file of the console, or is one that is redirected there. */
+export function isConsoleRequest(request: IncomingMessage): boolean {
+  const [path = ''] = (request.url ?? '').split('?', 1)
+  if (path === '/') return isNavigation(request)
+  return (request.method === 'GET' || request.method === 'HEAD') && `${path}/`.startsWith(PATH)
+}
+
+/** Only browsers request HTML. */
+function isNavigation({ method, headers }: IncomingMessage): boolean {
+  return method === 'GET' && headers.accept?.includes('text/html') === true
 }
 
 /** Returns the gzipped files by name. Empty if the console has not been built. */

@@ -1,15 +1,13 @@
 /** Builds the HTTP server for clients from the member's options and resource limits. */
-import { join } from 'node:path'
 import type { CatalogPort, KeyIndexesPort } from '../../http/consul/ports.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import type { ConsensusPort, MemberPort } from '../../http/ports.ts'
 import { HttpServer } from '../../http/server.ts'
 import type { Metrics } from '../../platform/metrics.ts'
-import { packageFolder } from '../../platform/package-version.ts'
 import type { ClusterView } from '../cluster/cluster-view.ts'
 import type { MemberContext } from '../context.ts'
 import { memorySharesOf } from '../health/memory-rules.ts'
-import { advertisedHosts } from '../start/listen.ts'
+import { advertisedHosts, consoleOptionsOf } from '../start/listen.ts'
 
 interface HttpBackends {
   readonly member: MemberPort & ConsensusPort
@@ -40,7 +38,7 @@ export function buildHttpServer(
       // The field cannot be called `level`, which is the level of the log line itself.
       log.info({ to: level }, 'the log level was changed')
     },
-    console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
+    console: consoleOptionsOf(config),
     legacyEndpoints: config.legacyEndpoints,
     hostWhitelist: config.hostWhitelist,
     ownNames: advertisedHosts(config),

@@ -2,8 +2,11 @@
  * Binds a member's listen addresses. It skips optional addresses that are unavailable, and explains the failure of required ones.
  */
 
+import { join } from 'node:path'
+import type { ConsoleRoutesOptions } from '../../http/muster/console.ts'
 import type { HttpServer } from '../../http/server.ts'
 import type { Log } from '../../platform/logger.ts'
+import { packageFolder } from '../../platform/package-version.ts'
 import type { Config, ListenEndpoint } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 
@@ -48,6 +51,11 @@ export async function listenForClients(
 /** The hosts in the URLs that a member or a proxy advertises. */
 export function advertisedHosts({ advertiseClientUrls, initialAdvertisePeerUrls }: Config): readonly string[] {
   return [...advertiseClientUrls, ...initialAdvertisePeerUrls].map(({ host }) => host)
+}
+
+/** The console that the client ports serve, both while the member starts and afterwards. */
+export function consoleOptionsOf(config: Config): ConsoleRoutesOptions {
+  return { mode: config.console, folder: join(packageFolder(), 'dist', 'console') }
 }
 
 function listenError(url: ListenEndpoint, error: unknown): Error {

@@ -17,7 +17,7 @@ import { packageVersion } from '../../platform/package-version.ts'
 import type { Config } from '../config/config.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
 import { QUORUM_WARNING_MS } from './catch-up.ts'
-import { advertisedHosts } from './listen.ts'
+import { advertisedHosts, consoleOptionsOf } from './listen.ts'
 import type { FileBudget } from './open-files.ts'
 import { majorityWaitReason } from './wait-reasons.ts'
 
@@ -96,7 +96,7 @@ export class StartupProgress {
     onProgress?.(this.#statusMessage())
   }
 
-  /** Called when the member cannot reach a quorum. The client ports open for status and snapshots, but still reject key requests. */
+  /** Called when the member cannot reach a quorum. The client ports open for status, snapshots and the console, but still reject key requests. */
   onNoQuorum(
     member: Pick<MemberPort, 'memberId' | 'clusterId' | 'raftTerm' | 'raftIndex' | 'store' | 'alarms'>,
     http: HttpServer,
@@ -112,7 +112,9 @@ export class StartupProgress {
       storeIndex: member.store.storeIndex,
       alarms: member.alarms(),
     })
-    this.#noQuorumHandlers = { status, handleRequest: http.handleRequest }
+    // A member that has never caught up may lack the entry that enabled authentication, and would take every guest for root.
+    const canCheckLogins = (): boolean => member.store.auth.enabled || !this.#options.config.requireLogin
+    this.#noQuorumHandlers = { status, canCheckLogins, handleRequest: http.handleRequest }
     this.#keepReporting()
     this.#openOnce()
   }
@@ -161,6 +163,7 @@ export class StartupProgress {
       makeSecureServer: (await tls()).client?.createServer,
       name: config.name,
       version: packageVersion(),
+      console: consoleOptionsOf(config),
       quorumlessMember: () => this.#noQuorumHandlers,
       getProgress: () => ({
         phase: this.#phase,

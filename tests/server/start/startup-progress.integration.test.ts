@@ -117,6 +117,16 @@ test('without a majority the client port reports the reason, and the metrics por
   await expect.poll(statuses).toEqual([200, 200, 404, 404, 404])
 })
 
+test('without a majority, a member that requires a login and knows no users shows its report to nobody', async () => {
+  const [config, other] = await twoConfigs()
+  const before = await Promise.all([start(config), start(other)])
+  await Promise.all(before.map(({ ready }) => ready))
+  await Promise.all(before.map((member) => member.stop({ transfersLeadership: false })))
+  await start({ ...config, requireLogin: true })
+  await eventually('the port', () => ask(`${urlOf(config)}/version`))
+  expect((await ask(`${urlOf(config)}/muster/v1/cluster`)).status).toBe(500)
+})
+
 test('a member waiting to join reports the joining phase, and closes its port if the start is cancelled', async () => {
   const [config] = await twoConfigs()
   const cancel = new AbortController()
@@ -125,6 +135,8 @@ test('a member waiting to join reports the joining phase, and closes its port if
   await expect
     .poll(async () => JSON.parse((await ask(`${urlOf(config)}/muster/v1/status`)).text))
     .toMatchObject({ loading: { phase: 'joining' }, message: expect.stringMatching(/It reaches 0 of 1 peer URLs/) })
+  expect((await ask(urlOf(config), { headers: { accept: 'text/html' } })).text).toContain('<div id="console">')
+  expect((await ask(urlOf(config))).status).toBe(500)
   cancel.abort()
   await expect(starting).rejects.toThrow()
   await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
