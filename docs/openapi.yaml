@@ -2101,6 +2101,8 @@ components:
         leaderSinceMs: { type: [number, "null"] }
         heartbeatMs: { type: integer }
         electionMs: { type: integer }
+        isFromInit:
+          { type: boolean, description: The member that was asked runs from a folder that `muster init` wrote. }
         members: { type: array, items: { $ref: "#/components/schemas/ClusterMember" } }
     ClusterMember:
       type: object

@@ -73,7 +73,14 @@ export async function assembleMember(
     startupProgress,
     isPeerPortOpen: unprotectedPeerUrls(config).length > 0,
   })
-  const cluster = new ClusterView({ replica, reporter, transport, identity: handshakes.identity, tls: tls.peer })
+  const cluster = new ClusterView({
+    replica,
+    reporter,
+    transport,
+    identity: handshakes.identity,
+    tls: tls.peer,
+    isFromInit: config.folder !== undefined,
+  })
   const peerServer = buildPeerServer(context, replication, health, reporter)
   const catalog = new MemberCatalog(replica.store, {
     spareBytes: memorySharesOf(context.memoryBytes).catalog,

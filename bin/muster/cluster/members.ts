@@ -3,8 +3,17 @@
  */
 import type { Command } from 'commander'
 import { membersWithOpenPeerPort } from '../../../src/auth/procedures.ts'
+import {
+  defaultClientUrl,
+  initAddCommand,
+  initialClusterOf,
+  type JoinedCluster,
+  newMemberProblem,
+  startCommand,
+} from '../../../src/client/cluster/new-member.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { printHint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
 import { EtcdctlCluster, type EtcdctlMember, parseJson } from '../etcdctl/cluster.ts'
 import { addCommandGroup, addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
@@ -70,12 +79,34 @@ async function add(cmd: Command): Promise<void> {
   if (added.status !== 201) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(added.text))
   const { id } = parseJson(added.text) as EtcdctlMember
   printLine(`Added member named ${name} with ID ${id} to cluster`)
-  const initialCluster = (await membersOf(cluster)).flatMap((member) =>
-    member.peerURLs.map((peerUrl) => `${member.id === id ? name : member.name}=${peerUrl}`),
-  )
+  const members = await membersOf(cluster)
+  const initialCluster = initialClusterOf(members.map((member) => (member.id === id ? { ...member, name } : member)))
   printLine('', `ETCD_NAME=${shellQuote(name)}`)
   printLine(`ETCD_INITIAL_CLUSTER=${shellQuote(initialCluster.join(','))}`)
   printLine('ETCD_INITIAL_CLUSTER_STATE="existing"')
+  const settings = await settingsOf(cluster)
+  if (settings !== undefined) printHint(startHint({ ...settings, members }, name, peerURLs))
+}
+
+/** Undefined for etcd, which has no such route, and whose members start with another command. */
+async function settingsOf(cluster: EtcdctlCluster): Promise<JoinedCluster | undefined> {
+  try {
+    const { status, text } = await cluster.send({ method: 'GET', target: '/muster/v1/cluster' })
+    return status === 200 ? (parseJson(text) as JoinedCluster) : undefined
+  } catch {
+    // The member was added, so the command must not fail for the sake of a hint.
+    return undefined
+  }
+}
+
+function startHint(cluster: JoinedCluster, name: string, peerURLs: readonly string[]): string {
+  const member = { name, peerURLs, clientUrl: defaultClientUrl(cluster, peerURLs[0] ?? '') }
+  const problem = newMemberProblem(cluster, member)
+  if (problem !== undefined) return `before you start it: ${problem}`
+  if (cluster.isFromInit === true)
+    return `this cluster is from muster init. Write the member's folder with: ${commandLine(initAddCommand(member))}`
+  const tls = peerURLs.some((url) => url.startsWith('https:')) ? " and the other members' TLS flags" : ''
+  return `start it with an empty data directory${tls}: ${commandLine(startCommand(cluster, member).flat())}`
 }
 
 /** Uses double quotes, as etcdctl does, unless they would be unsafe in a shell. */

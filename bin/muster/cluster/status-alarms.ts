@@ -1,16 +1,14 @@
 /** Decides from the state of each member whether the cluster is healthy, and builds the alarm messages of `muster status`. */
+import { LAG_ENTRIES_MAX } from '../../../src/client/cluster/quorum.ts'
 import type { Status } from '../../../src/client/cluster/status.ts'
 import type { MemberSurvey, ObservedMember } from './status-members.ts'
 import type { ClusterStatusReport } from './status-report.ts'
 import { splitClusterAlarms } from './status-split.ts'
 
-/** A follower that lags by more entries is reported. Members are queried at slightly different times, which causes a smaller apparent lag. */
-const LAG_MAX = 5_000
-
 export function buildReport(survey: MemberSurvey): ClusterStatusReport {
   const members = survey.members.map((member) => {
     const { problem, lag = 0 } = member
-    return problem === '' && lag > LAG_MAX ? { ...member, problem: `is ${lag} entries behind` } : member
+    return problem === '' && lag > LAG_ENTRIES_MAX ? { ...member, problem: `is ${lag} entries behind` } : member
   })
   const servingStatuses = members.flatMap(({ status }) => status ?? [])
   const leader = mostCommon(servingStatuses.map((status) => status.leader))
@@ -25,6 +23,7 @@ export function buildReport(survey: MemberSurvey): ClusterStatusReport {
     storeIndex: Math.max(0, ...servingStatuses.map(({ storeIndex }) => storeIndex)),
     members: members.map((member) => ({ ...member, learner: learners?.includes(member.id) === true })),
     alarms,
+    lostMajority: survey.lostMajority,
     ...(expiringTokenCount > 0 && {
       warnings: [`tokens that expire soon: ${expiringTokenCount}. muster token list names them`],
     }),

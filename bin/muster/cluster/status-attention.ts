@@ -39,16 +39,20 @@ export function renderAttention(report: ClusterStatusReport, { items, omitted, u
 }
 
 /** Advice for members that are not serving, by state. A member that raises an alarm includes its own advice. */
-function memberAdvice({ members }: ClusterStatusReport): readonly string[] {
+function memberAdvice({ members, lostMajority }: ClusterStatusReport): readonly string[] {
   const advise = (states: readonly MemberAvailability[], advice: (names: string) => string): readonly string[] => {
     const affected = members.filter(({ state }) => states.includes(state))
     return affected.length === 0 ? [] : ['', ...wrapText(advice(formatMemberNames(affected)))]
   }
+  const recovery = 'If their disks are gone, see "When a majority is lost for good" in docs/members.md.'
   return [
-    ...advise(
-      ['down', 'unstarted'],
-      (names) => `Start ${names}, or check the network. If a member is gone for good, replace it: see docs/members.md.`,
-    ),
+    ...(lostMajority === undefined
+      ? advise(
+          ['down', 'unstarted'],
+          (names) =>
+            `Start ${names}, or check the network. If a member is gone for good, replace it: see docs/members.md.`,
+        )
+      : ['', ...wrapText(`${printable(lostMajority)} ${recovery}`)]),
     ...advise(
       ['unreachable'],
       (names) =>

@@ -9,8 +9,8 @@ import type { Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { AdvertisedUrlFilter } from '../cli/endpoints.ts'
-import { fetchDetails, type Probe, probe, type StartingProbe } from './status-probe.ts'
-import { fetchPeerReports, type RelayedPeerReport, type RelayedStatus } from './status-relay.ts'
+import { fetchDetails, type Probe, probe, type ServingProbe, type StartingProbe } from './status-probe.ts'
+import { fetchLostMajority, fetchPeerReports, type RelayedPeerReport, type RelayedStatus } from './status-relay.ts'
 import type { MemberStatusReport } from './status-report.ts'
 
 export type ObservedMember = Omit<MemberStatusReport, 'learner'>
@@ -21,6 +21,7 @@ export interface MemberSurvey {
   readonly members: readonly ObservedMember[]
   /** The statuses that the endpoints given by the user returned. */
   readonly endpointStatuses: readonly Status[]
+  readonly lostMajority?: string | undefined
 }
 
 interface SurveyEvidence {
@@ -82,7 +83,21 @@ export async function surveyMembers(
   return {
     members: [...observed, ...unlistedStarting],
     endpointStatuses: endpointStatuses.flatMap((endpoint) => serving.find(({ url }) => url === endpoint)?.status ?? []),
+    lostMajority: await findLostMajority(client, serving, starting),
   }
+}
+
+async function findLostMajority(
+  client: ClusterClient,
+  serving: readonly ServingProbe[],
+  starting: readonly StartingProbe[],
+): Promise<string | undefined> {
+  if (serving.some(({ status }) => status.leader !== undefined)) return undefined
+  const runningIds = [...serving.map(({ status }) => status.member.id), ...starting.map(({ id }) => id)]
+  const advice = await Promise.all(
+    [...serving, ...starting].map(({ url }) => fetchLostMajority(client, url, runningIds)),
+  )
+  return advice.find((text) => text !== undefined)
 }
 
 async function observeDirectly(

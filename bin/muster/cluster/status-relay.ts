@@ -1,4 +1,5 @@
 /** Reads one member's reports about the other members from `/muster/v1/cluster`. The console shows the same response. */
+import { lostMajorityAdvice } from '../../../src/client/cluster/quorum.ts'
 import { parseStatus, type Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { getJson } from './status-probe.ts'
@@ -13,6 +14,7 @@ interface ClusterJson {
   readonly members?: readonly {
     readonly id: string
     readonly name: string
+    readonly isLearner?: boolean
     readonly answers?: string
     readonly problem?: string | null
     readonly starting?: string | null
@@ -47,6 +49,23 @@ export interface NoResponseReport {
 }
 
 export type RelayedPeerReport = RelayedStatus | NoResponseReport
+
+/**
+ * Asks a member without a leader whether the majority is lost. A member that waits for one at its start answers too.
+ * @param runningIds Members that answer from here. Starting them cannot help, even if the member that is asked cannot reach them.
+ */
+export async function fetchLostMajority(
+  client: ClusterClient,
+  url: string,
+  runningIds: readonly string[],
+): Promise<string | undefined> {
+  const { leader = null, members } = (await getJson<ClusterJson>(client, url, '/muster/v1/cluster')) ?? {}
+  if (!Array.isArray(members)) return undefined
+  return lostMajorityAdvice(
+    leader,
+    members.map((member) => (runningIds.includes(member.id) ? { ...member, answers: 'now' } : member)),
+  )
+}
 
 /** Returns an empty list if the server refuses the request or, like etcd, has no such route. */
 export async function fetchPeerReports(

@@ -53,6 +53,8 @@ export interface ClusterStatusReport {
   readonly members: readonly MemberStatusReport[]
   /** One message for each problem. */
   readonly alarms: readonly string[]
+  /** Says which members to start. Undefined unless a member reports that it has no majority. */
+  readonly lostMajority?: string | undefined
   /** A warning with the number of tokens that expire soon, as counted by the members. */
   readonly warnings?: readonly string[]
 }

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { hashToken } from '../../../src/auth/token-text.ts'
+import { ADMIN_FOLDER } from '../../../src/client/cluster/new-member.ts'
 import { formatConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import type { RootToken } from '../../../src/server/config/member-folder.ts'
@@ -22,7 +23,7 @@ import {
   setYamlValue,
   withErrorContext,
 } from './cluster-description.ts'
-import { ADMIN_FOLDER, clientUrlOf, type MemberSpec, type MusterdOptions } from './member-spec.ts'
+import { clientUrlOf, type MemberSpec, type MusterdOptions } from './member-spec.ts'
 import { FileMode, makeFolder, PendingFiles } from './pending-files.ts'
 
 export const CONNECTION_FILE = 'connection.json'

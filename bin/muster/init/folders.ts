@@ -9,6 +9,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
+import { folderStartCommand } from '../../../src/client/cluster/new-member.ts'
 import { readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
@@ -69,7 +70,7 @@ export async function planFolders(adminFolder: AdminFolder, planOptions: FolderP
           : `The cluster expects ${spec.name}`
       instructions.push(
         `${introduction}. Copy its folder to ${spec.host}, and start it there:`,
-        `  ${commandLine(['musterd', '--config-file', folder])}`,
+        `  ${commandLine(folderStartCommand(folder))}`,
       )
     } else if (files.length > 0) {
       const restartAdvice = needsRestart

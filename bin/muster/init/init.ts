@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { newToken } from '../../../src/auth/token-text.ts'
+import { ADMIN_FOLDER, folderStartCommand, INIT_DIRECTORY } from '../../../src/client/cluster/new-member.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeNumber } from '../cli/connection.ts'
 import { EXIT, printNotice, runCommand } from '../cli/exit.ts'
@@ -14,7 +15,7 @@ import { AdminFolder, CONNECTION_FILE } from './admin-folder.ts'
 import { adoptCluster } from './adopt.ts'
 import { CERTIFICATE_DAYS_MAX, DESCRIPTION_FILE } from './cluster-description.ts'
 import { type InitPlan, planFolders, planRenewal } from './folders.ts'
-import { ADMIN_FOLDER, type MemberSpec, parseMemberArg } from './member-spec.ts'
+import { type MemberSpec, parseMemberArg } from './member-spec.ts'
 import { type InitContext, planAddition, planRemoval, planUpdate } from './membership.ts'
 import { CA_STEP_INSTRUCTIONS, planCaStep } from './replace-ca.ts'
 
@@ -48,7 +49,7 @@ export function addInit(program: Command): void {
     .command('init')
     .description('set up a secure cluster, and keep its folders up to date')
     .argument('[NAME=HOST...]', 'the members; HOST may end in :CLIENT_PORT or :CLIENT_PORT:PEER_PORT', parseMemberArg)
-    .option('--dir <DIR>', 'directory for the folders of the members and the administrator', 'muster-cluster')
+    .option('--dir <DIR>', 'directory for the folders of the members and the administrator', INIT_DIRECTORY)
     .option(
       '--days <N>',
       'how long new certificates are valid (default: certificate-days in cluster.yaml, or 365)',
@@ -87,7 +88,7 @@ async function writeNewCluster(adminFolder: AdminFolder, { days }: InitFlags): P
     `Copy the folder of each member to its machine, and ${allowsPlainHttp ? 'restart one member at a time, on its present data' : 'start it there'}:`,
     ...memberSpecs.map(
       (spec) =>
-        `  ${commandLine(['musterd', '--config-file', adminFolder.memberFolder(spec)])}${allowsPlainHttp ? ' --data-dir DIR' : ''}    # on ${spec.host}`,
+        `  ${commandLine(folderStartCommand(adminFolder.memberFolder(spec)))}${allowsPlainHttp ? ' --data-dir DIR' : ''}    # on ${spec.host}`,
     ),
     `${adminFolder.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
     `  export MUSTER_CONNECTION=${commandLine([adminFolder.filePath(CONNECTION_FILE)])}`,

@@ -1,6 +1,7 @@
 /** The name and addresses of a member, as given to `muster init`: `a=10.0.0.1`, or with ports `a=db1:12379:12380`. */
 import { isIP } from 'node:net'
 import { InvalidArgumentError } from 'commander'
+import { folderNameProblem } from '../../../src/client/cluster/new-member.ts'
 
 /** Options of musterd, by flag. */
 export type MusterdOptions = Readonly<Record<string, string>>
@@ -20,10 +21,7 @@ export interface MemberSpec {
   readonly options?: MusterdOptions
 }
 
-/** The name of the administrator's folder, next to the members' folders. */
-export const ADMIN_FOLDER = 'admin'
 export const CLIENT_PORT = 2379
-const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/
 const HOST_NAME = /^(?![\d.]+$)(?=.{1,253}$)[a-z0-9_]([\w-]*[a-z0-9])?(\.[a-z0-9_]([\w-]*[a-z0-9])?)*$/
 
 /** A commander parser that appends one `NAME=HOST` argument to the earlier ones. */
@@ -45,10 +43,8 @@ export function parseHost(address: string, allowsWildcard = false): string {
 
 /** @throws InvalidArgumentError if the spec is invalid, or conflicts with an earlier one. */
 export function appendSpec(earlier: readonly MemberSpec[], spec: MemberSpec): readonly MemberSpec[] {
-  if (!NAME.test(spec.name) || spec.name.toLowerCase() === ADMIN_FOLDER)
-    throw new InvalidArgumentError(
-      `A name has up to 63 letters, digits, dots and dashes, and is not "${ADMIN_FOLDER}".`,
-    )
+  const nameProblem = folderNameProblem(spec.name)
+  if (nameProblem !== undefined) throw new InvalidArgumentError(nameProblem)
   if (
     portsOf(spec).some((port) => !Number.isInteger(port) || port < 1 || port > 65_535) ||
     spec.clientPort === spec.peerPort

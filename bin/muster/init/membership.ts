@@ -7,6 +7,7 @@
  */
 import { existsSync } from 'node:fs'
 import type { Member } from '../../../src/client/cluster/members.ts'
+import { initialClusterOf, initRemoveCommand } from '../../../src/client/cluster/new-member.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { errorOf } from '../../../src/client/transport/failures.ts'
@@ -45,7 +46,7 @@ export async function planUpdate(context: InitContext): Promise<InitPlan> {
   if (memberNotInDescription !== undefined) {
     const name = memberNotInDescription.name || memberNotInDescription.id
     throw new RangeError(
-      `the member ${name} at ${memberNotInDescription.peerURLs} is not in ${DESCRIPTION_FILE}: enter it there, or run ${commandLine(['muster', 'init', '--remove', name])}`,
+      `the member ${name} at ${memberNotInDescription.peerURLs} is not in ${DESCRIPTION_FILE}: enter it there, or run ${commandLine(initRemoveCommand(memberNotInDescription))}`,
     )
   }
   const formerMembers = formerMemberSpecs(adminFolder, members)[0]?.name
@@ -84,14 +85,17 @@ export async function planAddition(context: InitContext, spec: MemberSpec): Prom
 export async function planRemoval(context: InitContext, name: string): Promise<InitPlan> {
   const { adminFolder, client } = context
   const members = await fetchMembers(context)
-  const spec = [...adminFolder.description.memberSpecs, ...adminFolder.record.seats].find((one) => one.name === name)
+  const specs = [...adminFolder.description.memberSpecs, ...adminFolder.record.seats]
+  const spec = specs.find((one) => one.name === name)
   const member = members.find((one) =>
     spec === undefined ? [one.name, one.id].includes(name) : matchesSpec(one, spec),
   )
   if (spec === undefined && member === undefined)
     throw new RangeError(`there is no member "${name}": see muster member list`)
   if (member !== undefined && members.length === 1) throw new RangeError('the last member cannot be removed')
-  dropMember(adminFolder, member?.name || name)
+  // The cluster lists a member that has not started by its id alone, but its folder has a name.
+  const folderName = member && specs.find((one) => matchesSpec(member, one))?.name
+  dropMember(adminFolder, folderName ?? (member?.name || name))
   const { changes, instructions } = await planForMembers(
     context,
     members.filter((one) => one !== member),
@@ -155,10 +159,12 @@ async function planForMembers(
   )
   if (missingSpec !== undefined)
     throw new RangeError(`the member ${missingSpec.name} is missing in ${DESCRIPTION_FILE}: enter it there again`)
-  const initialCluster = members.flatMap((member) => {
-    const name = specs.find((spec) => matchesSpec(member, spec))?.name ?? (member.name || member.id)
-    return member.peerURLs.map((url) => `${name}=${url}`)
-  })
+  const initialCluster = initialClusterOf(
+    members.map((member) => ({
+      ...member,
+      name: specs.find((spec) => matchesSpec(member, spec))?.name ?? member.name,
+    })),
+  )
   const { changes, instructions } = await planFolders(adminFolder, {
     days,
     specs,

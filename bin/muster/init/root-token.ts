@@ -3,13 +3,13 @@
  */
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { ADMIN_FOLDER } from '../../../src/client/cluster/new-member.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import { FOLDER_CONFIG_FILE } from '../../../src/server/config/config-file.ts'
 import { FolderFile } from '../../../src/server/config/member-folder.ts'
 import { printNotice } from '../cli/exit.ts'
 import { AdminFolder, CONNECTION_FILE, RECORD_FILE } from './admin-folder.ts'
 import { setYamlValue } from './cluster-description.ts'
-import { ADMIN_FOLDER } from './member-spec.ts'
 import { PendingFiles } from './pending-files.ts'
 
 /** Does nothing unless `file` is the connection file of an `admin` folder. The token is already saved, so a failure only prints a message. */

@@ -34,6 +34,8 @@ export interface ClusterViewParts {
   readonly transport: Pick<PeerTransport, 'status'>
   readonly identity: PeerIdentity
   readonly tls: PeerTls | undefined
+  /** Whether this member runs from a folder that `muster init` wrote. */
+  readonly isFromInit?: boolean
   /** Overridden in tests. */
   readonly reportTimeoutMs?: number
 }
@@ -132,7 +134,7 @@ export class ClusterView implements ClusterPort {
     { clusterId, heartbeatMs, electionMs }: PeerIdentity,
     reports: ReadonlyMap<MemberId, PeerReport | undefined>,
   ): object {
-    const { replica, transport } = this.#parts
+    const { replica, transport, isFromInit = false } = this.#parts
     const { learners } = replica.members.membership
     const { leader } = replica.roleView
     const leaderReport = leader === undefined ? undefined : reports.get(leader)
@@ -147,6 +149,7 @@ export class ClusterView implements ClusterPort {
       // An operator who adds a member must start it with the same timing.
       heartbeatMs,
       electionMs,
+      isFromInit,
       members: replica.store.members.list().map((member) => {
         const id = member.id as MemberId
         const report = reports.get(id)
