@@ -2,6 +2,7 @@
  * API calls and response types for the cluster's status (`/muster/v1/cluster`) and for membership changes. `http.ts` handles errors and
  * logins.
  */
+import type { MemberJson } from '../../src/api.ts'
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError } from './http.ts'
 
 /** The metrics that members report. Times are in milliseconds and rates are per second. `processor` is CPU usage, where 1 is a whole core. */
@@ -27,17 +28,13 @@ export interface MetricSeries {
   readonly values: Readonly<Record<MemberMetricName, readonly (number | null)[]>>
 }
 
-export interface ListedMember {
-  readonly id: string
-  readonly name: string
-  readonly peerURLs: readonly string[]
-  readonly clientURLs: readonly string[]
-}
+export type ListedMember = MemberJson
 
 /** The state that a member reports about itself. `now` holds the latest value of each metric, and `figures` holds their time series. */
 export interface ReportedState {
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
   readonly term: number
+  readonly raftIndex: number
   readonly storeIndex: number
   readonly version: string
   readonly startMs: number
@@ -79,6 +76,8 @@ export interface ClusterOverview {
   /** The Raft timeouts, which must be the same on all members. */
   readonly heartbeatMs: number
   readonly electionMs: number
+  /** Whether `muster init` writes the members' folders. Release 1.3.0 does not say. */
+  readonly isFromInit?: boolean
   readonly members: readonly ClusterMember[]
 }
 

@@ -4,7 +4,6 @@
 import { expect, test } from 'vitest'
 import type { ClusterMember, ClusterOverview } from '../../console/api/cluster.ts'
 import { findProblems } from '../../console/pages/cluster/findings.ts'
-import { buildStartCommand } from '../../console/pages/cluster/start-command.ts'
 
 function member(name: string, changes: Partial<ClusterMember> = {}): ClusterMember {
   return {
@@ -69,18 +68,8 @@ test.each<[string, Partial<ClusterMember>]>([
   expect(lines.filter((line) => line.startsWith(text))).toHaveLength(1)
 })
 
-test('the start command for a new member lists all members and shell-quotes their names', () => {
-  const added = { id: 'new', name: '', peerURLs: ['http://10.0.0.4:2380'], clientURLs: [] }
-  const cluster = report([member('a'), member('b c'), member('', { ...added, answers: 'silent' })], {
-    heartbeatMs: 300,
-  })
-  expect(buildStartCommand(cluster, added, "it's")).toBe(
-    [
-      "musterd --name 'it'\\''s' --initial-cluster-state existing",
-      "--initial-cluster 'a=http://a:2380,b c=http://b c:2380,it'\\''s=http://10.0.0.4:2380'",
-      '--listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379',
-      '--listen-peer-urls http://10.0.0.4:2380 --initial-advertise-peer-urls http://10.0.0.4:2380',
-      '--heartbeat-interval 300 --election-timeout 1000',
-    ].join(' \\\n  '),
-  )
+test.each([null, 'id-a'])('advises no removal without a majority, while the leader is %s', (leader) => {
+  const lines = said([member('a'), member('b', SILENT), member('c', SILENT)], { leader })
+  expect(lines[0]).toMatch(/^bad: .* Start b and c\.$/)
+  expect(lines.join()).not.toMatch(/remove|replace/)
 })

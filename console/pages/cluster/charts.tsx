@@ -5,10 +5,10 @@
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
+import { memberNameOf } from '../../../src/client/cluster/quorum.ts'
 import type { ClusterMember, ClusterOverview, MemberMetricName } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatMs, formatNumber, formatPercent } from '../../format.ts'
 import { colourClass } from './colours.ts'
-import { memberNameOf } from './findings.ts'
 import type { MetricHistory } from './metric-history.ts'
 
 interface Chart {
@@ -148,7 +148,8 @@ function optionsOf(
     width: element.clientWidth,
     height: HEIGHT,
     legend: { show: false },
-    padding: [8, 4, 0, 0],
+    // A time label is centred on its tick, so half of it may lie beyond the last sample.
+    padding: [8, 18, 0, 0],
     cursor: { y: false, drag: { setScale: false, x: false, y: false }, sync: { key: 'cluster' }, points: { size: 5 } },
     hooks: {
       setCursor: [

@@ -3,13 +3,13 @@
  * the root or monitor role, so it is fetched only when the section is opened.
  */
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
 import type { ClientsJson } from '../../../src/api.ts'
 import { fetchJson } from '../../api/http.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
+import { isPermissionDenied } from '../../api/messages.ts'
 import { formatInteger, formatNumber, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { cluster, loginVersion } from '../../state.ts'
+import { CardTable } from './card-table.tsx'
+import { usePoll } from './use-poll.ts'
 
 export function Clients() {
   const isOpen = useSignal(false)
@@ -27,62 +27,28 @@ export function Clients() {
 }
 
 function ClientTable() {
-  const result = useSignal<ClientsJson | Error | undefined>(undefined)
-  const currentCluster = cluster.value
-  useEffect(() => {
-    const abortController = new AbortController()
-    void pollWhileVisible(abortController.signal, async () => {
-      try {
-        result.value = await fetchJson<ClientsJson>(currentCluster, 'muster/v1/clients', {
-          signal: abortController.signal,
-        })
-      } catch (error) {
-        if (!abortController.signal.aborted) result.value = error as Error
-        // Stop polling, because each further request would prompt for a login again.
-        abortController.abort()
-      }
-    })
-    return () => abortController.abort()
-  }, [currentCluster, loginVersion.value])
-  if (result.value === undefined) return <p class="quiet">Loading…</p>
-  if (result.value instanceof Error) return <Notice kind="bad">{result.value.message}</Notice>
-  const { seconds, refused, busiest } = result.value
-  const rows = new Map([...refused, ...busiest].map((client) => [client.address, client]))
+  const { last, problem } = usePoll((cluster, signal, stop) =>
+    fetchJson<ClientsJson>(cluster, 'muster/v1/clients', { signal }).catch((error: unknown) => {
+      // Each further request would prompt for a login again.
+      if (isPermissionDenied(error)) stop()
+      throw error
+    }),
+  )
+  if (problem !== undefined) return <Notice kind="bad">{problem}</Notice>
+  if (last === undefined) return <p class="quiet">Loading…</p>
+  const { seconds, refused, busiest } = last.value
+  const rows = new Map([...refused, ...busiest].map((client) => [client.address, { ...client, id: client.address }]))
   return (
-    <section class="card members" aria-label="Clients">
-      <table>
-        <thead>
-          <tr>
-            <th class="who-is">Address</th>
-            {['User', 'Requests/s', 'Refused', 'Limit'].map((title) => (
-              <th key={title} class="number">
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {[...rows.values()].map((client) => (
-            <tr key={client.address}>
-              <th scope="row" class="who-is">
-                {client.address}
-              </th>
-              <td class="number" data-title="User">
-                {client.user ?? UNKNOWN_TEXT}
-              </td>
-              <td class="number" data-title="Requests/s">
-                {formatNumber(client.requests / seconds)}
-              </td>
-              <td class="number" data-title="Refused">
-                {formatInteger(client.refused)}
-              </td>
-              <td class="number" data-title="Limit">
-                {client.limit ?? UNKNOWN_TEXT}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
+    <CardTable
+      label="Clients"
+      rows={[...rows.values()]}
+      columns={[
+        { title: 'Address', kind: 'who-is', cell: ({ address }) => address },
+        { title: 'User', cell: ({ user }) => user ?? UNKNOWN_TEXT },
+        { title: 'Requests/s', cell: ({ requests }) => formatNumber(requests / seconds) },
+        { title: 'Refused', cell: (client) => formatInteger(client.refused) },
+        { title: 'Limit', cell: ({ limit }) => limit ?? UNKNOWN_TEXT },
+      ]}
+    />
   )
 }

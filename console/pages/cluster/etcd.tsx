@@ -1,32 +1,16 @@
 /** The Cluster page for a server that is not muster. It shows the status that any etcd v2 server provides. */
 
-import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
-import { type EtcdReport, getEtcdReport } from '../../api/cluster.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
+import { type EtcdReport, getEtcdReport, type ListedMember } from '../../api/cluster.ts'
 import { formatDateTime, formatInteger, formatMs, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, loginVersion } from '../../state.ts'
+import { CardTable, type Column } from './card-table.tsx'
+import { MemberName } from './members.tsx'
+import { usePoll } from './use-poll.ts'
 
 export function EtcdView() {
-  const report = useSignal<EtcdReport | undefined>(undefined)
-  const errorMessage = useSignal('')
-  const currentCluster = cluster.value
-  const currentLoginVersion = loginVersion.value
-  useEffect(() => {
-    const abortController = new AbortController()
-    void pollWhileVisible(abortController.signal, async () => {
-      try {
-        report.value = await getEtcdReport(currentCluster, abortController.signal)
-        errorMessage.value = ''
-      } catch (error) {
-        if (!abortController.signal.aborted) errorMessage.value = error instanceof Error ? error.message : String(error)
-      }
-    })
-    return () => abortController.abort()
-  }, [currentCluster, currentLoginVersion])
-  const current = report.value
+  const { last, problem } = usePoll(getEtcdReport)
+  const current = last?.value
   return (
     <>
       <div class="cluster-head">
@@ -35,18 +19,15 @@ export function EtcdView() {
           <p class="quiet">This server is etcd {current.version}. It reports fewer metrics than muster.</p>
         )}
       </div>
-      {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
+      {problem !== undefined && <Notice kind="bad">{problem}</Notice>}
       {current !== undefined && current.self.leaderInfo.leader === '' && (
         <Notice kind="bad">There is no leader, so writes fail. Check that a majority of the members is running.</Notice>
       )}
-      {current !== undefined &&
-        current.self.leaderInfo.leader !== '' &&
-        errorMessage.value === '' &&
-        !isStale.value && (
-          <Notice kind="good">
-            <strong>Healthy.</strong> This server has a leader and reaches a majority.
-          </Notice>
-        )}
+      {current !== undefined && current.self.leaderInfo.leader !== '' && problem === undefined && !isStale.value && (
+        <Notice kind="good">
+          <strong>Healthy.</strong> This server has a leader and reaches a majority.
+        </Notice>
+      )}
       {current !== undefined && <EtcdMemberTable report={current} />}
     </>
   )
@@ -54,57 +35,29 @@ export function EtcdView() {
 
 function EtcdMemberTable({ report }: { readonly report: EtcdReport }) {
   const { members, self, followers } = report
-  const { leader } = self.leaderInfo
+  const columns: Column<ListedMember>[] = [
+    {
+      title: 'Member',
+      kind: 'who-is',
+      cell: (member) => (
+        <MemberName member={member} tag={member.id === self.id && members.length > 1 && 'this server'} />
+      ),
+    },
+    {
+      title: 'Role',
+      kind: 'role',
+      cell: ({ id, name }) => <RoleTag isLeader={id === self.leaderInfo.leader} hasStarted={name !== ''} />,
+    },
+    { title: 'Started', cell: ({ id }) => (id === self.id ? formatDateTime(self.startTime) : UNKNOWN_TEXT) },
+  ]
   // Only the leader has follower statistics.
-  const isLeader = Object.keys(followers).length > 0
-  return (
-    <section class="card members" aria-label="Members">
-      <table>
-        <thead>
-          <tr>
-            <th class="who-is">Member</th>
-            <th>Role</th>
-            <th class="number">Started</th>
-            {isLeader && <th class="number">Latency</th>}
-            {isLeader && <th class="number">Failures</th>}
-          </tr>
-        </thead>
-        <tbody>
-          {members.map(({ id, name, clientURLs, peerURLs }) => {
-            const follower = followers[id]
-            return (
-              <tr key={id}>
-                <th scope="row" class="who-is">
-                  <span class="name">{name === '' ? id : name}</span>
-                  {id === self.id && members.length > 1 && <span class="tag">this server</span>}
-                  <small>{(clientURLs.length > 0 ? clientURLs : peerURLs).join(', ')}</small>
-                  <small>
-                    <code>{id}</code>
-                  </small>
-                </th>
-                <td class="role">
-                  <RoleTag isLeader={id === leader} hasStarted={name !== ''} />
-                </td>
-                <td class="number" data-title="Started">
-                  {id === self.id ? formatDateTime(Date.parse(self.startTime)) : UNKNOWN_TEXT}
-                </td>
-                {isLeader && (
-                  <td class="number" data-title="Latency">
-                    {formatMs(follower && follower.latency.current * 1000)}
-                  </td>
-                )}
-                {isLeader && (
-                  <td class="number" data-title="Failures">
-                    {formatInteger(follower?.counts.fail)}
-                  </td>
-                )}
-              </tr>
-            )
-          })}
-        </tbody>
-      </table>
-    </section>
-  )
+  if (Object.keys(followers).length > 0) {
+    columns.push(
+      { title: 'Latency', cell: ({ id }) => formatMs(followers[id] && followers[id].latency.current * 1000) },
+      { title: 'Failures', cell: ({ id }) => formatInteger(followers[id]?.counts.fail) },
+    )
+  }
+  return <CardTable label="Members" columns={columns} rows={members} />
 }
 
 function RoleTag({ isLeader, hasStarted }: { readonly isLeader: boolean; readonly hasStarted: boolean }) {

@@ -5,6 +5,13 @@
  * In the API's response, `answers` is `now` for a reachable member and `silent` for an unreachable one, `heardMs` is the time of its last
  * reply, and `asked` is the id of the member that handled the request.
  */
+import {
+  describeQuorum,
+  LAG_ENTRIES_MAX,
+  lostMajorityAdvice,
+  memberNameOf,
+  quorumOf,
+} from '../../../src/client/cluster/quorum.ts'
 import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
 import { formatBytes, formatDateTime, formatInteger, formatList } from '../../format.ts'
 
@@ -12,34 +19,20 @@ export interface HealthFinding {
   /** The severity: `bad` is critical, and `warn` is a warning. */
   readonly kind: 'bad' | 'warn'
   readonly text: string
+  /** Whether the page adds a link to the recovery from a lost majority. */
+  readonly offersRecovery?: true
 }
 
-/** The lag in log entries above which a warning is shown. A follower under load is always a few hundred entries behind. */
-const LAG_ENTRIES_MAX = 5_000
 const DISK_FREE_WARNING = 0.15
 const DISK_FREE_CRITICAL = 0.05
 
-/** Counts the voting members, those of them that are reachable, and the number needed for a quorum. */
-export function quorumOf({ members }: ClusterOverview): { voters: number; reachable: number; needed: number } {
-  const voters = members.filter(({ isLearner }) => !isLearner)
-  const reachable = voters.filter(({ answers }) => answers !== 'silent')
-  return { voters: voters.length, reachable: reachable.length, needed: majorityOf(voters.length) }
-}
-
-export function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1
-}
-
-export function memberNameOf({ name, id }: { readonly name: string; readonly id: string }): string {
-  return name === '' ? id : name
-}
-
 /** Returns all findings, with errors before warnings. */
 export function findProblems(report: ClusterOverview): readonly HealthFinding[] {
+  const { reachable, needed } = quorumOf(report.members)
   const found = [
     ...checkQuorum(report),
     ...report.members.flatMap((member) => [
-      ...checkReachable(member),
+      ...checkReachable(member, reachable >= needed),
       ...checkStartup(member),
       ...checkAlarms(member),
       ...checkDisk(member),
@@ -51,14 +44,12 @@ export function findProblems(report: ClusterOverview): readonly HealthFinding[] 
 }
 
 function* checkQuorum(report: ClusterOverview): Generator<HealthFinding> {
-  const { voters, reachable, needed } = quorumOf(report)
-  const unreachable = report.members
-    .filter(({ isLearner, answers }) => !isLearner && answers === 'silent')
-    .map(memberNameOf)
+  const quorum = quorumOf(report.members)
+  const { voters, reachable, needed, missing } = quorum
+  const lostMajority = lostMajorityAdvice(report.leader, report.members)
   const otherLeader = report.members.find(({ answers, role }) => answers === 'now' && role === 'leader')
-  if (report.leader === null && reachable < needed) {
-    const text = `The majority is lost, so writes fail: ${reachable} of ${voters} voting members can be reached, and ${needed} are needed. Start ${formatList(unreachable)}.`
-    yield { kind: 'bad', text }
+  if (lostMajority !== undefined) {
+    yield { kind: 'bad', text: lostMajority, offersRecovery: true }
   } else if (report.leader === null && otherLeader !== undefined) {
     const localMember = report.members.find(({ id }) => id === report.asked)
     const text = `${localMember === undefined ? 'This member' : memberNameOf(localMember)} cannot reach the leader, ${memberNameOf(otherLeader)}. Check the network between them.`
@@ -68,14 +59,16 @@ function* checkQuorum(report: ClusterOverview): Generator<HealthFinding> {
       kind: 'bad',
       text: 'There is no leader, so writes wait. An election takes a second or two. If this lasts, check the network between the members.',
     }
-  } else if (reachable <= needed && voters > 1) {
-    const advice = unreachable.length > 0 ? `Restart or replace ${formatList(unreachable)}.` : 'Add a member.'
-    const text = `One more failure will stop writes: ${reachable} of ${voters} voting members can be reached, and ${needed} are needed. ${advice}`
-    yield { kind: 'warn', text }
+  } else if (reachable < needed) {
+    yield { kind: 'bad', text: `Writes may fail: ${describeQuorum(quorum)}. Start ${formatList(missing)}.` }
+  } else if (reachable === needed && voters > 1) {
+    const advice = missing.length > 0 ? `Restart or replace ${formatList(missing)}.` : 'Add a member.'
+    yield { kind: 'warn', text: `One more failure will stop writes: ${describeQuorum(quorum)}. ${advice}` }
   }
 }
 
-function* checkReachable(member: ClusterMember): Generator<HealthFinding> {
+/** @param canRemove Whether there is a majority, without which a removal fails. */
+function* checkReachable(member: ClusterMember, canRemove: boolean): Generator<HealthFinding> {
   const { answers, name, heardMs, problem, version, peerURLs } = member
   if (answers !== 'silent') return
   if (name === '' && version === undefined) {
@@ -83,8 +76,9 @@ function* checkReachable(member: ClusterMember): Generator<HealthFinding> {
     return
   }
   const since = heardMs === null ? '' : ` Its last report is from ${formatDateTime(heardMs)}.`
+  const advice = canRemove ? 'Restart it, or remove it if it is gone for good.' : 'Start it, or check the network.'
   const reason = problem ? ` (${problem})` : ''
-  const text = `${memberNameOf(member)} is unreachable${reason}.${since} Restart it, or remove it if it is gone for good.`
+  const text = `${memberNameOf(member)} is unreachable${reason}.${since} ${advice}`
   yield { kind: 'bad', text }
 }
 

@@ -1,30 +1,26 @@
 /**
- * The table of members. On narrow screens each row becomes a card.
+ * The table of members.
  *
  * In the API's response, `answers` is `now` for a reachable member and `silent` for an unreachable one. The field `now` holds a member's
  * latest metrics, and `asked` is the id of the member that handled the request.
  */
-import type { ComponentChildren } from 'preact'
-import type { ClusterMember, ClusterOverview } from '../../api/cluster.ts'
+import { memberNameOf } from '../../../src/client/cluster/quorum.ts'
+import type { ClusterMember, ClusterOverview, ListedMember } from '../../api/cluster.ts'
 import { formatBytes, formatDuration, formatInteger, formatMs, formatNumber, UNKNOWN_TEXT } from '../../format.ts'
+import { CardTable, type Column } from './card-table.tsx'
 import { colourClass } from './colours.ts'
-import { memberNameOf } from './findings.ts'
-import type { MemberAction } from './membership-dialogs.tsx'
+
+export type MemberAction =
+  | { readonly kind: 'add'; readonly member?: ClusterMember }
+  | { readonly kind: 'remove' | 'transferLeadership'; readonly member: ClusterMember }
 
 export interface MemberTableProps {
   readonly report: ClusterOverview
-  /** Opens the dialog for a change. Undefined if the user may not change the members. */
+  /** Opens the dialog for a change. Undefined if the user may not change the members, or the cluster cannot. */
   readonly onChange: ((change: MemberAction) => void) | undefined
 }
 
-interface Column {
-  readonly title: string
-  readonly cell: (member: ClusterMember) => ComponentChildren
-  /** A tooltip that explains the title. */
-  readonly hint?: string
-}
-
-const COLUMNS: readonly Column[] = [
+const FIGURES: readonly Column<ClusterMember>[] = [
   { title: 'Term', cell: ({ term }) => formatInteger(term) },
   { title: 'Index', hint: 'The store index, as clients see it', cell: ({ storeIndex }) => formatInteger(storeIndex) },
   {
@@ -42,80 +38,52 @@ const COLUMNS: readonly Column[] = [
   { title: 'Version', cell: ({ version }) => version ?? UNKNOWN_TEXT },
   {
     title: 'Uptime',
-    cell: ({ startMs, answers }) =>
-      answers === 'now' && startMs ? formatDuration((Date.now() - startMs) / 1000) : UNKNOWN_TEXT,
+    cell: ({ startMs }) => (startMs ? formatDuration((Date.now() - startMs) / 1000) : UNKNOWN_TEXT),
   },
 ]
 
 export function MemberTable({ report, onChange }: MemberTableProps) {
-  const { members } = report
-  return (
-    <section class="card members" aria-label="Members">
-      <table>
-        <thead>
-          <tr>
-            <th class="who-is">Member</th>
-            <th>Role</th>
-            {COLUMNS.map(({ title, hint }) => (
-              <th key={title} class="number" title={hint}>
-                {title}
-              </th>
-            ))}
-            {onChange !== undefined && (
-              <th>
-                <span class="unseen">Actions</span>
-              </th>
-            )}
-          </tr>
-        </thead>
-        <tbody>
-          {members.map((member) => (
-            <tr key={member.id} class={member.answers === 'silent' ? 'silent' : ''}>
-              <th scope="row" class="who-is">
-                <MemberName member={member} report={report} />
-              </th>
-              <td class="role">
-                <RoleTag member={member} />
-              </td>
-              {COLUMNS.map(({ title, cell }) => (
-                <td key={title} class="number" data-title={title}>
-                  {/* An unreachable member's last values are stale, and a new leader does not have its lag. */}
-                  {member.answers === 'silent' ? UNKNOWN_TEXT : cell(member)}
-                </td>
-              ))}
-              {onChange !== undefined && (
-                <td class="changes">
-                  {member.id === report.leader && members.length > 1 && (
-                    <button type="button" onClick={() => onChange({ kind: 'transferLeadership', member })}>
-                      Hand over
-                    </button>
-                  )}
-                  {members.length > 1 && (
-                    <button
-                      type="button"
-                      aria-label={`Remove ${memberNameOf(member)}`}
-                      onClick={() => onChange({ kind: 'remove', member })}
-                    >
-                      Remove
-                    </button>
-                  )}
-                </td>
-              )}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
+  const { members, asked, leader } = report
+  const isSilent = ({ answers }: ClusterMember): boolean => answers === 'silent'
+  const nameOf = (member: ClusterMember) => (
+    <>
+      <span class={`swatch ${colourClass(member.id)}`} />
+      <MemberName member={member} tag={member.id === asked && members.length > 1 && 'this member'} />
+    </>
   )
+  const actionsOf = (member: ClusterMember) => {
+    const button = (kind: MemberAction['kind'], text: string, label?: string) => (
+      <button type="button" aria-label={label} onClick={() => onChange?.({ kind, member })}>
+        {text}
+      </button>
+    )
+    return (
+      <>
+        {member.name === '' && isSilent(member) && button('add', 'Start command')}
+        {member.id === leader && button('transferLeadership', 'Hand over')}
+        {button('remove', 'Remove', `Remove ${memberNameOf(member)}`)}
+      </>
+    )
+  }
+  const columns: Column<ClusterMember>[] = [
+    { title: 'Member', kind: 'who-is', cell: nameOf },
+    { title: 'Role', kind: 'role', cell: (member) => <RoleTag member={member} /> },
+    // An unreachable member's last values are stale, and a new leader does not have its lag.
+    ...FIGURES.map((column) => ({
+      ...column,
+      cell: (member: ClusterMember) => (isSilent(member) ? UNKNOWN_TEXT : column.cell(member)),
+    })),
+  ]
+  if (onChange !== undefined && members.length > 1) columns.push({ title: 'Actions', kind: 'changes', cell: actionsOf })
+  return <CardTable label="Members" columns={columns} rows={members} isSilent={isSilent} />
 }
 
-function MemberName({ member, report }: { readonly member: ClusterMember; readonly report: ClusterOverview }) {
+export function MemberName({ member, tag }: { readonly member: ListedMember; readonly tag: string | false }) {
   const { id, name, clientURLs, peerURLs } = member
   return (
     <>
-      <span class={`swatch ${colourClass(id)}`} />
       <span class="name">{memberNameOf(member)}</span>
-      {id === report.asked && report.members.length > 1 && <span class="tag">this member</span>}
+      {tag && <span class="tag">{tag}</span>}
       <small>{(clientURLs.length > 0 ? clientURLs : peerURLs).join(', ')}</small>
       {name !== '' && (
         <small>

@@ -16,6 +16,8 @@ export class MetricHistory {
   #intervalMs = 5000
   /** Wall time of the latest sample; 0 before the first. */
   latestMs = 0
+  /** The `since` time for the next request: the earliest of the reachable members' latest samples. */
+  nextSinceMs = 0
 
   add({ members }: ClusterOverview): void {
     for (const { id, figures } of members) {
@@ -35,17 +37,13 @@ export class MetricHistory {
     for (const samples of this.#members.values()) {
       for (const ms of samples.keys()) if (ms <= this.latestMs - HOUR_MS) samples.delete(ms)
     }
+    const reachable = members.filter(({ answers }) => answers === 'now')
+    this.nextSinceMs = Math.min(this.latestMs, ...reachable.map(({ id }) => Math.max(0, ...this.#samplesOf(id).keys())))
   }
 
   /** Whether there are any samples of this member. */
   hasSamples(id: string): boolean {
     return this.#samplesOf(id).size > 0
-  }
-
-  /** The `since` time for the next request: the earliest of the reachable members' latest samples. */
-  nextSinceMs({ members }: ClusterOverview): number {
-    const reachable = members.filter(({ answers }) => answers === 'now')
-    return Math.min(this.latestMs, ...reachable.map(({ id }) => Math.max(0, ...this.#samplesOf(id).keys())))
   }
 
   /** The x values in seconds since 1970, evenly spaced over the last hour, or from the first sample if that is more recent. */
