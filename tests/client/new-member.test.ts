@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import {
   defaultClientUrl,
+  hasPeerAddress,
   initAddCommand,
   newMemberProblem,
   startCommand,
@@ -55,4 +56,9 @@ test.each([
 ])('a new member with %j is refused (from muster init: %s)', (change, isFromInit, problem) => {
   expect(newMemberProblem({ members, isFromInit }, D)).toBeUndefined()
   expect(newMemberProblem({ members, isFromInit }, { ...D, ...change })).toContain(problem)
+})
+
+test('a listed member is recognized by its peer address, with or without TLS', () => {
+  expect(hasPeerAddress(member('a'), { peerURLs: ['https://A:2380'] })).toBe(true)
+  expect(hasPeerAddress(member('a'), { peerURLs: ['http://a:2381'] })).toBe(false)
 })
