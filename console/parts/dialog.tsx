@@ -6,15 +6,19 @@ export interface DialogProps {
   readonly title: string
   /** Called when the dialog has closed for any reason. */
   readonly onClose: () => void
+  /** Keeps the dialog open, because its work must not go on unseen. */
+  readonly isBusy?: boolean
   readonly children: ComponentChildren
 }
 
-export function Dialog({ title, onClose, children }: DialogProps) {
+export function Dialog({ title, onClose, isBusy = false, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const titleId = useId()
   useLayoutEffect(() => dialog.current?.showModal(), [])
+  // A browser without `closedby` closes on Escape all the same, so a busy dialog is opened again.
+  const onClosed = (): void => (isBusy ? dialog.current?.showModal() : onClose())
   return (
-    <dialog ref={dialog} aria-labelledby={titleId} onClose={onClose}>
+    <dialog ref={dialog} aria-labelledby={titleId} closedby={isBusy ? 'none' : undefined} onClose={onClosed}>
       <h2 id={titleId}>{title}</h2>
       {children}
     </dialog>

@@ -5,6 +5,9 @@
  * characters.
  */
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
+import { decodeText, TextError } from './decode-text.ts'
+
+export { decodeText, TextError }
 
 /**
  * The limit for files that are read into memory whole, such as settings, templates and certificates. It is far more than any of them needs.
@@ -12,32 +15,6 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node
 export const TEXT_BYTES_MAX = 4 * 1024 * 1024
 
 const CHUNK_BYTES = 64 * 1024
-
-/** `message` is meant to follow the file's name: "line 3 is not UTF-8 …". */
-export class TextError extends Error {
-  override readonly name = 'TextError'
-}
-
-/**
- * Reads UTF-8, and UTF-16 with its byte-order mark, as Windows saves it.
- *
- * @throws TextError for anything else.
- */
-export function decodeText(bytes: Uint8Array): string {
-  const encoding =
-    bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : 'utf-8'
-  try {
-    // The decoder strips the byte-order mark.
-    const text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
-    if (!text.includes('\0')) return text
-  } catch {
-    if (encoding !== 'utf-8') throw new TextError('begins as UTF-16 and does not go on so; save it as UTF-8')
-    throw new TextError(`line ${firstInvalidLine(bytes)} is not UTF-8; save it as UTF-8`)
-  }
-  throw new TextError(
-    'holds bytes that are zero, so it is no text, or UTF-16 without a byte-order mark; save it as UTF-8',
-  )
-}
 
 /** Reads a file and decodes it with `decodeText`. @throws the same errors as `readBytes`. */
 export function readTextFile(path: string | number, bytesMax = TEXT_BYTES_MAX): string {
@@ -80,10 +57,4 @@ function readToEnd(file: number, expected: number, bytesMax: number): Buffer {
 
 function tooLongError(bytes: string, bytesMax: number): TextError {
   return new TextError(`has ${bytes} bytes, and ${bytesMax} are the most that is read; is it the right file?`)
-}
-
-/** The number of the line with the first invalid UTF-8 byte. */
-function firstInvalidLine(bytes: Uint8Array): number {
-  const text = new TextDecoder().decode(bytes)
-  return text.slice(0, text.indexOf('\ufffd')).replace(/[^\n]+/g, '').length + 1
 }

@@ -1,5 +1,4 @@
-/** Tests the actions of the Keys page: create, move, delete, search, history, export and import. */
-import { text } from 'node:stream/consumers'
+/** Tests the actions of the Keys page: create, move, delete, search and history. */
 import type { Locator, Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
@@ -256,38 +255,6 @@ test('restores a deleted key from the history of its directory', async () => {
     await changes.first().getByText('created').waitFor()
   }
   expect(await storedBelow('/lost/dir')).toEqual({ key: 'precious', other: 'also' })
-})
-
-test('exports a directory to a JSON file and imports the file as keys', async () => {
-  const values = { a: 'one', 'deep/constructor': 'two', 'with "quotes"': 'line\nline' }
-  for (const [name, value] of Object.entries(values)) await put(`/out/${name}`, value)
-  const page = await openKey('/out')
-  const [file] = await Promise.all([page.waitForEvent('download'), press(page, 'Export')])
-  expect(file.suggestedFilename()).toBe('out.json')
-  const written = await text(await file.createReadStream())
-  expect(JSON.parse(written)).toEqual(values)
-  await put('/in/a', 'mine')
-  await page.getByRole('treeitem', { name: 'in', exact: true }).getByRole('link').click()
-  await page.getByText('1 entry').waitFor()
-  const bring = async (content: string): Promise<void> => {
-    await press(page, 'Import…')
-    const input = page.getByLabel('JSON file')
-    await input.setInputFiles({ name: 'out.json', mimeType: 'application/json', buffer: Buffer.from(content) })
-  }
-  await bring(written)
-  await press(page, 'Import 3 keys')
-  await page.getByText('2 keys were written.').waitFor()
-  await page.getByText('1 key has a different value and was skipped:').waitFor()
-  expect(await storedBelow('/in')).toEqual({ ...values, a: 'mine' })
-  await press(page, 'Close')
-  await bring(written)
-  await page.getByLabel('Replace values that differ').check()
-  await press(page, 'Import 3 keys')
-  await page.getByText('1 key was written. 2 had that value already.').waitFor()
-  expect(await storedBelow('/in')).toEqual(values)
-  await press(page, 'Close')
-  await bring('{"a": 5}')
-  await page.getByText('The value of “a” in the file must be a string.').waitFor()
 })
 
 test('shows hidden keys when enabled, and updates an open hidden key live', async () => {

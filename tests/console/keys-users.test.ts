@@ -7,6 +7,7 @@ import { MusterClient } from '../../src/entry/client.ts'
 import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { put as applyFile, wanted } from '../support/documents.ts'
+import { confirmDelete, exportText, press, startImport, storeAt } from './keys-rig.ts'
 
 /** A member with users on: `root:r`, and `al:a` who may read and write below `/app`. */
 async function startWithUsers(): Promise<string> {
@@ -94,6 +95,35 @@ test('moving a document keeps its structure and hidden keys, even if the user ca
   await page.getByRole('button', { name: 'Move', exact: true }).click()
   await page.getByRole('dialog').waitFor({ state: 'detached' })
   expect((await client.document('/app')).value).toEqual({ to: { l: [1], _opts: { a: true } }, web: { port: '80' } })
+})
+
+test('a user who cannot list hidden keys is told that an export may lack them, and a delete keeps them', async () => {
+  const url = await startWithUsers()
+  const { put, read, remove } = storeAt(url, 'root:r')
+  await put('/app/web/_state', { value: 'hidden' })
+  const headerOf = (file: string): unknown => JSON.parse(file.slice(0, file.indexOf('\n')))
+  const ofRoot = await exportText(await openAs('root:r', url, '#/keys/app'))
+  expect(headerOf(ofRoot)).toMatchObject({ hidden: true, auth: true, guestRead: [] })
+  const page = await openAs('al:a', url, '#/keys/app')
+  const file = await exportText(page)
+  await page.getByText('Hidden keys, whose names begin with “_”, may be missing').waitFor()
+  expect(headerOf(file)).toMatchObject({ hidden: false, auth: true })
+  expect(headerOf(file)).not.toHaveProperty('guestRead')
+
+  await confirmDelete(page, 'app')
+  await press(page, 'Delete')
+  await page.getByRole('dialog', { name: 'Partly deleted' }).getByRole('link', { name: '/app/web' }).waitFor()
+  expect(await read('/app')).toEqual({ '/app': 'dir', '/app/web': 'dir' })
+  expect(await read('/app/web/_state')).toEqual({ '/app/web/_state': 'hidden' })
+  await press(page, 'Close')
+
+  // The user may write below /app, but not /app itself.
+  const dialog = await startImport(page, file)
+  await dialog.getByText('It may lack hidden keys.').waitFor()
+  await remove('/app')
+  await press(dialog, 'Import 1 key')
+  await dialog.getByText('Wrote 1 key.').waitFor()
+  expect(await read('/app/web/port')).toEqual({ '/app/web/port': '80' })
 })
 
 test('a service that logs in with its token gets a read-only view of its configuration, with secrets masked', async () => {

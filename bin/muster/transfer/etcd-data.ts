@@ -3,12 +3,12 @@
  */
 
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
+import { guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
 import { ETCD_FOLDER, hasEtcdData } from '../../../src/disk/etcd/etcd-folder.ts'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf } from '../../../src/disk/etcd/rows.ts'
 import type { ProgressDisplay } from '../cli/progress.ts'
 import type { ExportSource } from './export-source.ts'
-import { guestAccessOf } from './guest-access.ts'
 import { savedTree } from './saved-tree.ts'
 
 /**

@@ -2,8 +2,9 @@
  * The source of an export: a cluster, a snapshot or an etcd data directory. `founding` is the incarnation id, a random id that a cluster
  * gets when it is bootstrapped, if it is known.
  */
+
+import type { GuestAccess } from '../../../src/agents/transfer/exposure.ts'
 import type { ReadableTree } from '../../../src/agents/transfer/tree.ts'
-import type { GuestAccess } from './guest-access.ts'
 
 export interface ExportSource extends GuestAccess {
   readonly source: ReadableTree

@@ -2,25 +2,12 @@
  * Finds out which keys a guest (a client that does not log in) can read in the source or target of an import or export. Users and roles are
  * not copied, so a transfer could otherwise expose protected keys.
  */
-import { ALL_KEYS, type GuestReadPatterns } from '../../../src/agents/transfer/exposure.ts'
+import { ALL_KEYS, type GuestAccess, guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { CallOptions } from '../../../src/client/keys/key-options.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { certificateAlertOf } from '../../../src/client/transport/tls-failures.ts'
-
-export interface GuestAccess {
-  /** Whether authentication is enabled. */
-  readonly auth: boolean
-  readonly guestRead: GuestReadPatterns
-}
-
-/** @param guestRole The JSON of the guest role, as the API and the stores have it. Undefined if there is no such role. */
-export function guestAccessOf(auth: boolean, guestRole: string | undefined): GuestAccess {
-  if (!auth) return { auth, guestRead: ALL_KEYS }
-  const role: { permissions?: { kv?: { read?: readonly string[] | null } } } = JSON.parse(guestRole ?? '{}')
-  return { auth, guestRead: role.permissions?.kv?.read ?? [] }
-}
 
 /** If the client has neither a login nor a certificate, everything that it can read from the source counts as public. @throws ClientError */
 export async function fetchSourceGuestAccess(

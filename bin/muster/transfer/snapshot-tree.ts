@@ -5,11 +5,11 @@
 
 import { open } from 'node:fs/promises'
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
+import { guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
 import { nodesOf, readContents } from '../../../src/disk/backup/contents.ts'
 import { isSnapshot } from '../../../src/disk/backup/format.ts'
 import { LAST_SNAPSHOT_KEY } from '../../../src/disk/backup/last-snapshot.ts'
 import type { ExportSource } from './export-source.ts'
-import { guestAccessOf } from './guest-access.ts'
 import { savedTree } from './saved-tree.ts'
 
 /** Enough leading bytes to recognize a snapshot. */

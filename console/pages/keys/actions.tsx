@@ -5,13 +5,16 @@ import { describeError } from '../../api/messages.ts'
 import { mayWrite, mayWriteBelow } from '../../permissions.ts'
 import { copyText, curlCommand, download } from './copy.ts'
 import { CreateDialog } from './create.tsx'
+import { exportDirectory } from './export-file.ts'
 import { ImportDialog } from './import-dialog.tsx'
-import { serializeExport } from './import-export.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { baseNameOf, parentOf } from './paths.ts'
 import { RemoveDialog } from './remove.tsx'
 import type { DialogRequest, KeysSession } from './session.ts'
-import { readSubtree } from './subtree.ts'
+import { describeCounts } from './subtree.ts'
+
+const HIDDEN_KEYS_WARNING =
+  'Hidden keys, whose names begin with “_”, may be missing: muster lists them only for the roles root and backup, and etcd for nobody.'
 
 export function Actions({ session, node }: { readonly session: KeysSession; readonly node: KeyNode }) {
   const statusText = useSignal('')
@@ -19,23 +22,14 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
   const openDialog = (kind: DialogRequest['kind']) => () => {
     session.dialog.value = { kind, node }
   }
-  const runAndReport = (work: () => Promise<void>, successText: string) => () => {
-    work().then(
-      () => {
-        statusText.value = successText
-      },
-      (error: unknown) => {
-        statusText.value = describeError(error)
-      },
-    )
+  const runAndReport = (work: () => Promise<string>) => async () => {
+    statusText.value = await work().catch(describeError)
   }
-  const exportFile = async (): Promise<void> => {
-    const { nodes } = await readSubtree(session.cluster, node.key)
-    download(
-      `${baseNameOf(node.key).replaceAll('/', 'keys')}.json`,
-      serializeExport(node.key, nodes),
-      'application/json',
-    )
+  const copy = (text: () => string, report: string) => runAndReport(() => copyText(text()).then(() => report))
+  const exportFile = async (): Promise<string> => {
+    const { text, nodes, includesHiddenKeys } = await exportDirectory(session.cluster, node.key)
+    download(`${baseNameOf(node.key).replaceAll('/', 'keys')}.jsonl`, text, 'application/x-ndjson')
+    return `Exported ${describeCounts(nodes)}. ${includesHiddenKeys ? '' : HIDDEN_KEYS_WARNING}`
   }
   const canCreate = mayWriteBelow(isDirectory ? node.key : parentOf(node.key))
   return (
@@ -56,7 +50,7 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
         </>
       )}
       {isDirectory && (
-        <button type="button" onClick={runAndReport(exportFile, 'Exported.')}>
+        <button type="button" onClick={runAndReport(exportFile)}>
           Export
         </button>
       )}
@@ -65,13 +59,13 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
           Import…
         </button>
       )}
-      <button type="button" class="plain" onClick={runAndReport(() => copyText(node.key), 'Path copied.')}>
+      <button type="button" class="plain" onClick={copy(() => node.key, 'Path copied.')}>
         Copy path
       </button>
       <button
         type="button"
         class="plain"
-        onClick={runAndReport(() => copyText(curlCommand(session.cluster, node.key)), 'curl command copied.')}
+        onClick={copy(() => curlCommand(session.cluster, node.key), 'curl command copied.')}
       >
         Copy as curl
       </button>

@@ -1,12 +1,16 @@
-/** The dialog that imports keys from a file into the selected directory. */
-
+/** The dialog that imports a file. It shows the paths first, and proposes the directory that the file was exported from. */
 import { useSignal } from '@preact/signals'
-import { describeError, describeWriteFailure } from '../../api/messages.ts'
-import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
+import { useRef } from 'preact/hooks'
+import { describeError } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { type ImportItem, importItems, type KeyImportResult, PartialImportError, parseImport } from './import-export.ts'
+import { type ExportFile, placeNodes, readExportFile } from './export-file.ts'
+import { importFile } from './import.ts'
+import type { Job } from './job.ts'
+import { JobDialog, PathList } from './job-dialog.tsx'
+import { pathOf, segmentsOf, validatePath } from './paths.ts'
 import type { KeysSession } from './session.ts'
-import { plural } from './subtree.ts'
+import type { NodeContent } from './single-changes.ts'
+import { leavesOf, plural } from './subtree.ts'
 
 export interface ImportProps {
   readonly session: KeysSession
@@ -15,94 +19,84 @@ export interface ImportProps {
 }
 
 export function ImportDialog({ session, directory, onClose }: ImportProps) {
-  const items = useSignal<readonly ImportItem[]>([])
-  const errorMessage = useSignal('')
-  const outcome = useSignal<KeyImportResult | undefined>(undefined)
-  const isBusy = useSignal(false)
+  const chosen = useSignal<ExportFile | undefined>(undefined)
+  const fileError = useSignal('')
+  const destination = useSignal(directory)
+  const replaces = useRef<HTMLInputElement>(null)
   const choose = async (file: File | undefined): Promise<void> => {
-    items.value = []
-    errorMessage.value = ''
-    if (file === undefined) return
+    chosen.value = undefined
+    fileError.value = ''
     try {
-      items.value = parseImport(directory, await file.text())
-      if (items.value.length === 0) errorMessage.value = 'There is no key in this file. Choose another.'
+      chosen.value = file && (await readExportFile(file))
+      destination.value = chosen.value?.header?.prefix ?? directory
     } catch (error) {
-      errorMessage.value =
-        error instanceof SyntaxError ? `This file is not JSON: ${error.message}` : describeError(error)
+      fileError.value = describeError(error)
     }
   }
-  const submit = async (event: SubmitEvent): Promise<void> => {
-    event.preventDefault()
-    const shouldOverwrite = new FormData(event.currentTarget as HTMLFormElement).has('replaces')
-    isBusy.value = true
-    errorMessage.value = ''
-    try {
-      outcome.value = await importItems(session.cluster, items.value, shouldOverwrite)
-    } catch (error) {
-      const isPartial = error instanceof PartialImportError
-      errorMessage.value = `${describeWriteFailure(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
-    } finally {
-      isBusy.value = false
-    }
+  const file = chosen.value
+  const to = pathOf(segmentsOf(destination.value))
+  const { nodes, expired } = placeNodes(file ?? { nodes: [] }, to)
+  const pathError = nodes.map(({ key }) => validatePath(key)).find((error) => error !== undefined)
+  const problem =
+    file === undefined ? fileError.value : nodes.length === 0 ? 'This file has nothing to import.' : pathError
+  const keys = leavesOf(nodes).length
+  const button = {
+    disabled: file === undefined || problem !== undefined,
+    children: keys === 0 ? 'Import' : `Import ${plural(keys, 'key', 'keys')}`,
   }
-  if (outcome.value !== undefined) return <ImportResultDialog {...outcome.value} onClose={onClose} />
+  const work = async (job: Job) =>
+    file && importFile(session.cluster, job, file, to, replaces.current?.checked === true)
   return (
-    <Dialog title={`Import into ${directory}`} onClose={onClose}>
-      <form onSubmit={submit}>
-        <label>
-          JSON file, in the format of Export
-          <input
-            type="file"
-            accept=".json,application/json"
-            required
-            onChange={({ currentTarget }) => choose(currentTarget.files?.[0])}
-          />
-        </label>
-        <label class="check">
-          <input type="checkbox" name="replaces" />
-          Replace values that differ
-        </label>
-        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
-        <DialogButtons disabled={items.value.length === 0 || isBusy.value}>
-          {items.value.length === 0 ? 'Import' : `Import ${plural(items.value.length, 'key', 'keys')}`}
-        </DialogButtons>
-      </form>
-    </Dialog>
+    <JobDialog title="Import keys" onClose={onClose} work={work} button={button}>
+      <label>
+        JSON file from Export, or from muster export
+        <input
+          type="file"
+          accept=".jsonl,.json"
+          required
+          onChange={({ currentTarget }) => choose(currentTarget.files?.[0])}
+        />
+      </label>
+      {file !== undefined && (
+        <>
+          <label>
+            Import into
+            <input
+              value={destination.value}
+              required
+              autocomplete="off"
+              spellcheck={false}
+              onInput={({ currentTarget }) => {
+                destination.value = currentTarget.value
+              }}
+            />
+          </label>
+          <p class="quiet">
+            {file.header
+              ? `Exported from ${file.header.prefix}.`
+              : 'This file does not name its directory, so check the paths.'}
+            {file.header?.hidden === false && ' It may lack hidden keys.'}
+          </p>
+          {nodes.length > 0 && <PathList heading="Paths to import:" items={nodes} show={describeNode} />}
+        </>
+      )}
+      {expired > 0 && (
+        <Notice kind="warn">Left out: {plural(expired, 'entry has', 'entries have')} expired since the export.</Notice>
+      )}
+      <label class="check">
+        <input type="checkbox" ref={replaces} />
+        Replace values that differ, and their TTLs
+      </label>
+      {problem && <Notice kind="bad">{problem}</Notice>}
+    </JobDialog>
   )
 }
 
-function ImportResultDialog({
-  written,
-  unchanged,
-  skipped,
-  onClose,
-}: KeyImportResult & { readonly onClose: () => void }) {
+function describeNode({ key, dir, ttl }: NodeContent) {
   return (
-    <Dialog title="Imported" onClose={onClose}>
-      <p>
-        {plural(written, 'key was', 'keys were')} written.{' '}
-        {unchanged > 0 && `${unchanged.toLocaleString('en')} had that value already.`}
-      </p>
-      {skipped.length > 0 && (
-        <>
-          <p>
-            {plural(skipped.length, 'key has a different value and was', 'keys have different values and were')}{' '}
-            skipped:
-          </p>
-          <ul class="kept">
-            {skipped.slice(0, 20).map((key) => (
-              <li key={key}>
-                <code>{key}</code>
-              </li>
-            ))}
-          </ul>
-        </>
-      )}
-      <div class="buttons">
-        <button type="button" class="main" onClick={onClose}>
-          Close
-        </button>
-      </div>
-    </Dialog>
+    <>
+      <code>{dir === true ? `${key}/` : key}</code>
+      {ttl !== undefined && <span class="quiet"> TTL {ttl.toLocaleString('en')} s</span>}
+    </>
   )
 }

@@ -20,6 +20,11 @@ const LISTING_LENGTH_MAX = 64 * 1024 * 1024
 
 /** All nodes below a directory as a flat list, with each directory before its children. */
 export interface SubtreeListing {
+  /** The directory itself, without its children. */
+  readonly top: KeyNode
+  /** The store index of the read. */
+  readonly index: number
+  readonly clusterId: string
   readonly nodes: readonly KeyNode[]
   /** Whether the list includes all hidden keys. That requires the root or backup role, and a muster server. */
   readonly includesHiddenKeys: boolean
@@ -30,22 +35,25 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
   try {
     // Do not prompt a guest to log in. The keys that guests may read are enough.
     const login = loginOf(cluster) ?? ''
-    return { nodes: flatten(await readExport(cluster, path, { signal, login })), includesHiddenKeys: true }
+    const response = await fetchApi(cluster, exportPath(path), { signal, login })
+    return { ...(await readListing(response, path)), includesHiddenKeys: true }
   } catch (error) {
     if (!(error instanceof HttpApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0)
       throw error
   }
   // Add a trailing slash, because most users have permissions only for the paths below a directory.
   const response = await fetchApi(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
-  const nodes = flatten(await readNode(response, path))
-  const directories = [path, ...nodes.filter(({ dir }) => dir === true).map(({ key }) => key)].slice(
-    0,
-    SHAPE_LOOKUPS_MAX,
-  )
-  return {
-    nodes: [...nodes, ...(await readHiddenDocumentKeys(cluster, directories, signal))],
-    includesHiddenKeys: false,
-  }
+  const listing = await readListing(response, path)
+  const directories = [path, ...directoriesOf(listing.nodes).map(({ key }) => key)].slice(0, SHAPE_LOOKUPS_MAX)
+  const hidden = await readHiddenDocumentKeys(cluster, directories, signal)
+  return { ...listing, nodes: [...listing.nodes, ...hidden], includesHiddenKeys: false }
+}
+
+async function readListing(response: Response, path: string) {
+  const node = await readNode(response, path)
+  const { nodes: _children, ...top } = node
+  const index = Number(response.headers.get('X-Etcd-Index'))
+  return { top, nodes: flatten(node), index, clusterId: response.headers.get('X-Etcd-Cluster-Id') ?? '' }
 }
 
 /**
@@ -74,32 +82,30 @@ async function readHiddenDocumentKeys(
   await inParallel([...new Set(referencedPaths)], read)
   return found.sort((a, b) => (a.key < b.key ? -1 : 1))
 }
+
 /** Reads a directory recursively, including hidden keys. Requires the root or backup role. */
 export async function readExport(
   cluster: ClusterTarget,
   path: string,
   options: ApiRequestOptions = {},
 ): Promise<KeyNode> {
-  return readNode(await fetchApi(cluster, `muster/v1/export?${new URLSearchParams({ path })}`, options), path)
+  return readNode(await fetchApi(cluster, exportPath(path), options), path)
 }
 
-/** Returns the keys that were changed, added or removed between two listings. */
-export function changedKeys(before: readonly KeyNode[], current: readonly KeyNode[]): readonly string[] {
-  const indexes = new Map(before.map(({ key, modifiedIndex }) => [key, modifiedIndex]))
-  const changed: string[] = []
-  for (const { key, modifiedIndex } of current) {
-    if (indexes.get(key) !== modifiedIndex) changed.push(key)
-    indexes.delete(key)
-  }
-  return [...changed, ...indexes.keys()]
+function exportPath(path: string): string {
+  return `muster/v1/export?${new URLSearchParams({ path })}`
 }
 
-export function leavesOf(nodes: readonly KeyNode[]): readonly KeyNode[] {
+export function directoriesOf<T extends { readonly dir?: boolean }>(nodes: readonly T[]): readonly T[] {
+  return nodes.filter(({ dir }) => dir === true)
+}
+
+export function leavesOf<T extends { readonly dir?: boolean }>(nodes: readonly T[]): readonly T[] {
   return nodes.filter(({ dir }) => dir !== true)
 }
 
 /** Formats counts such as `3 keys and 1 directory`, followed by the number of hidden nodes if there are any. */
-export function describeCounts(nodes: readonly KeyNode[]): string {
+export function describeCounts(nodes: readonly Pick<KeyNode, 'key' | 'dir'>[]): string {
   const leaves = leavesOf(nodes)
   const hidden = nodes.filter(({ key }) => isHidden(key)).length
   const directories = nodes.length - leaves.length

@@ -6,6 +6,7 @@
 
 import { decodeShape, isShapeKey } from '../../document/shape.ts'
 import { isRecord } from '../../platform/schema.ts'
+import { consoleEntry } from './console-entry.ts'
 import { KeyEntries, type KeyEntry } from './entries.ts'
 import { LineError } from './errors.ts'
 
@@ -68,7 +69,7 @@ function decodeBase64Text(key: string, base64: string): string {
 }
 
 /**
- * The console exports one flat object. It differs from ordinary JSON only in an empty directory, `"name/": null`, and a key with a TTL,
+ * The console of release 1.x exports one flat object. It differs from ordinary JSON only in an empty directory, `"name/": null`, and a key with a TTL,
  * `{"value": "…", "ttl": 30}`. Returns undefined if the file has anything that the console does not write.
  */
 export function readConsoleExport(json: JsonObject): KeyEntries | undefined {
@@ -101,12 +102,4 @@ export function isFromConsole(json: JsonObject, text: string): boolean {
 
 function hasShape(json: JsonObject): boolean {
   return Object.keys(json).some((name) => isShapeKey(`/${name}`) && decodeShape(String(json[name])) !== undefined)
-}
-
-function consoleEntry(name: string, given: unknown): KeyEntry | undefined {
-  if (typeof given === 'string') return { value: given }
-  if (given === null) return name.length > 1 && name.endsWith('/') ? { value: undefined } : undefined
-  const { value, ttl, ...others } = isRecord(given) ? given : ({} as JsonObject)
-  const isExpiring = typeof value === 'string' && Number.isSafeInteger(ttl) && Object.keys(others).length === 0
-  return isExpiring ? { value, ttl: Math.max(1, ttl as number) } : undefined
 }

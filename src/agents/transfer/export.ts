@@ -7,9 +7,9 @@ import type { Writable } from 'node:stream'
 import { isWithin } from '../../document/node.ts'
 import { describeHistoryMismatch } from '../../platform/lineage.ts'
 import type { GuestReadPatterns } from './exposure.ts'
-import { type ExportHeader, footerLine, headerLine, nodeLine } from './file-format.ts'
+import { ExportBody } from './file-content.ts'
+import { type ExportHeader, footerLine, headerLine } from './file-format.ts'
 import { readHeader } from './file-tree.ts'
-import { hashNode, NodeSetDigest } from './fingerprint.ts'
 import type { ProgressReporter, TransferCounts } from './progress.ts'
 import type { ReadableTree } from './tree.ts'
 
@@ -55,23 +55,22 @@ export async function exportTree(options: ExportOptions): Promise<ExportResult> 
   } = options
   const { index, clusterId, nodes } = await source.list(signal)
   const takenAtMs = Date.now()
-  const digest = new NodeSetDigest()
+  const body = new ExportBody(takenAtMs)
   report.phase('writing')
   const header = { clusterId, founding: incarnation, index, takenAtMs, prefix, hidden, auth, guestRead }
   let text = headerLine(header)
   for await (const batch of nodes) {
     signal.throwIfAborted()
     for (const node of batch) {
-      if (node.ttlSeconds !== undefined && node.ttlSeconds <= 0) continue
-      digest.add(hashNode(node))
-      text += nodeLine(node, takenAtMs)
-      counts.read += 1
+      const line = body.lineOf(node)
+      text += line
+      if (line !== '') counts.read += 1
     }
     if (text.length < CHUNK_CHARS) continue
     if (!out.write(text)) await once(out, 'drain', { signal })
     text = ''
   }
-  const result = { nodes: digest.nodes, digest: digest.toString() }
+  const result = body.footer
   if (!out.write(text + footerLine(result))) await once(out, 'drain', { signal })
   return { ...result, header }
 }

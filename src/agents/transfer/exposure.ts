@@ -12,6 +12,19 @@ export type GuestReadPatterns = readonly string[] | undefined
 
 export const ALL_KEYS = ['*'] as const
 
+export interface GuestAccess {
+  /** Whether authentication is enabled. */
+  readonly auth: boolean
+  readonly guestRead: GuestReadPatterns
+}
+
+/** @param guestRole The JSON of the guest role, as the API and the stores have it. Undefined if there is no such role. */
+export function guestAccessOf(auth: boolean, guestRole: string | undefined): GuestAccess {
+  if (!auth) return { auth, guestRead: ALL_KEYS }
+  const role: { permissions?: { kv?: { read?: readonly string[] | null } } } = JSON.parse(guestRole ?? '{}')
+  return { auth, guestRead: role.permissions?.kv?.read ?? [] }
+}
+
 /** A placeholder for the rest of any key. Only a pattern with a star covers it. */
 const ANY_SUFFIX = '\0'
 

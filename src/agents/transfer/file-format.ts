@@ -74,7 +74,7 @@ export function footerLine(footer: ExportFooter): string {
 export function parseHeader(line: string): ExportHeader {
   if (isOfOtherKind(line)) {
     const advice =
-      'muster apply reads YAML, JSON, TOML, .env and properties files, and the dumps of etcd, Consul and the console'
+      'muster apply reads YAML, JSON, TOML, .env and properties files, and the dumps of etcd, Consul and the console of release 1.x'
     throw new TransferError('MUSTER_EXPORT_OTHER_KIND', `this file was not written by muster export; ${advice}`)
   }
   const fields = parseLine(line, 1)

@@ -1,30 +1,16 @@
 /**
  * Reads an export file as a tree, and reduces TTLs by the time since the export.
  *
- * `checkExport` validates the whole file, so that nothing is imported from a damaged one. `file-format.ts` parses the lines.
+ * `checkExport` validates the whole file, so that nothing is imported from a damaged one. `file-content.ts` has the rules.
  */
 import { createReadStream } from 'node:fs'
-import {
-  damagedExportError,
-  type ExportFooter,
-  type ExportHeader,
-  LINE_BYTES_MAX,
-  parseBody,
-  parseHeader,
-} from './file-format.ts'
-import { hashNode, NodeSetDigest } from './fingerprint.ts'
+import { type CheckedFile, ExportChecker, NodePlacer } from './file-content.ts'
+import { damagedExportError, type ExportHeader, LINE_BYTES_MAX, parseBody, parseHeader } from './file-format.ts'
 import type { PathMap, ReadableTree, TreeListing, TreeNode } from './tree.ts'
 
 const BYTE_ORDER_MARK = Buffer.from([0xef, 0xbb, 0xbf])
 /** The number of nodes in each yielded batch. */
 const BATCH_NODES = 500
-
-/** The result of `checkExport`. */
-export interface CheckedFile {
-  readonly header: ExportHeader
-  /** The number of nodes in the file. */
-  readonly nodes: number
-}
 
 /**
  * Reads a whole export, and verifies it against its footer.
@@ -32,30 +18,12 @@ export interface CheckedFile {
  * @throws TransferError if the file is damaged, truncated or too new; file system errors.
  */
 export async function checkExport(file: string, onNode: (path: string) => void): Promise<CheckedFile> {
-  const digest = new NodeSetDigest()
-  let header: ExportHeader | undefined
-  let footer: ExportFooter | undefined
-  let lineNumber = 0
+  const checker = new ExportChecker()
   for await (const line of linesOf(file)) {
-    lineNumber += 1
-    if (header === undefined) {
-      header = parseHeader(line)
-      continue
-    }
-    if (footer !== undefined) throw damagedExportError(`something follows its last line`)
-    const body = parseBody(line, lineNumber)
-    if ('digest' in body) {
-      footer = body
-      continue
-    }
-    digest.add(hashNode(body))
-    onNode(body.path)
+    const node = checker.read(line)
+    if (node !== undefined) onNode(node.path)
   }
-  if (header === undefined) throw damagedExportError('it is empty')
-  if (footer === undefined) throw damagedExportError(`its last line is missing; it ends after line ${lineNumber}`)
-  if (footer.nodes !== digest.nodes) throw damagedExportError(`${digest.nodes} of ${footer.nodes} nodes are there`)
-  if (footer.digest !== digest.toString()) throw damagedExportError('the nodes are not those that were written')
-  return { header, nodes: digest.nodes }
+  return checker.end()
 }
 
 /** Reads only the first line. @throws as `checkExport`. */
@@ -81,41 +49,22 @@ export class FileTree implements ReadableTree {
   }
 
   async *#nodes(): AsyncGenerator<readonly TreeNode[], void, void> {
-    const ageSeconds = Math.max(0, Math.round((Date.now() - this.#header.takenAtMs) / 1000))
-    let batch: TreeNode[] = []
-    // The file has no line for the root. If the root is imported below a prefix, it becomes an ordinary directory.
-    const { from, to } = this.#paths
-    if (from === '/' && to !== '/') batch.push({ path: to, dir: true, value: '', ttlSeconds: undefined })
-    // Every expired directory is remembered, because its hidden keys may come much later in the file.
-    const expiredDirs = new Set<string>()
+    const placer = new NodePlacer(this.#paths, Date.now() - this.#header.takenAtMs)
+    let batch = placer.impliedNodes()
     let lineNumber = 0
     for await (const line of linesOf(this.#file)) {
       lineNumber += 1
       if (lineNumber === 1) continue
       const node = parseBody(line, lineNumber)
       if ('digest' in node) break
-      if (expiredDirs.size > 0 && isBelow(expiredDirs, node.path)) continue
-      const ttlSeconds = node.ttlSeconds === undefined ? undefined : node.ttlSeconds - ageSeconds
-      if (ttlSeconds !== undefined && ttlSeconds <= 0) {
-        if (node.dir) expiredDirs.add(node.path)
-        continue
-      }
-      const path = this.#paths.toTarget(node.path)
-      if (path === undefined || path === '/') continue
-      batch.push({ path, dir: node.dir, value: node.value, ttlSeconds })
+      const placed = placer.place(node)
+      if (placed !== undefined) batch.push(placed)
       if (batch.length < BATCH_NODES) continue
       yield batch
       batch = []
     }
     if (batch.length > 0) yield batch
   }
-}
-
-function isBelow(directories: ReadonlySet<string>, path: string): boolean {
-  for (let at = path.lastIndexOf('/'); at > 0; at = path.lastIndexOf('/', at - 1)) {
-    if (directories.has(path.slice(0, at))) return true
-  }
-  return false
 }
 
 /** Yields the non-blank lines of a file, without line feeds. The last line need not end with one. */
