@@ -23,9 +23,9 @@ export interface ExportFile {
 
 export async function exportDirectory(cluster: ClusterTarget, prefix: string) {
   const access = await readGuestAccess(cluster)
-  const { top, nodes, index, clusterId, includesHiddenKeys } = await readSubtree(cluster, prefix)
-  const header = { clusterId, index, takenAtMs: Date.now(), prefix, hidden: includesHiddenKeys, ...access }
-  const body = new ExportBody(header.takenAtMs)
+  const { top, nodes, index, clusterId, takenAtMs, includesHiddenKeys } = await readSubtree(cluster, prefix)
+  const header = { clusterId, index, takenAtMs, prefix, hidden: includesHiddenKeys, ...access }
+  const body = new ExportBody(takenAtMs)
   const lines = (prefix === '/' ? nodes : [top, ...nodes]).map(({ key, dir = false, value = '', ttl }) =>
     body.lineOf({ path: key, dir, value, ttlSeconds: ttl }),
   )
@@ -79,7 +79,8 @@ function parseFile(text: string): ExportFile {
 
 function parseOldEntry([name, given]: readonly [string, unknown]): TreeNode {
   const entry = consoleEntry(name, given)
-  if (entry === undefined) throw new Error(`The value of “${name}” in the file must be a string.`)
+  if (entry === undefined)
+    throw new Error(`The value of “${name}” in the file must be a string. With a TTL, write {"value": "…", "ttl": 30}.`)
   const pathError = segmentsOf(name).length === 0 ? 'The name is empty.' : validatePath(name)
   if (pathError !== undefined) throw new Error(`“${name}” in the file cannot be a key. ${pathError}`)
   return {

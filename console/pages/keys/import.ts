@@ -9,8 +9,8 @@ import { parentOf } from './paths.ts'
 import { lookUp, type NodeContent, onCodes, putChange, setChange } from './single-changes.ts'
 import { describeCounts, directoriesOf, leavesOf, plural } from './subtree.ts'
 
-/** TTLs are rounded to seconds when they are exported, imported and read, so equal ones may differ by this much. */
-const TTL_TOLERANCE_S = 3
+/** TTLs are rounded to seconds when they are exported, imported and read, and requests take time. So equal ones may differ by this much. */
+const TTL_TOLERANCE_S = 5
 const CONFLICTS = [V2ErrorCode.compareFailed, V2ErrorCode.exists, V2ErrorCode.notFound]
 
 /** @param replaces Whether to overwrite values and TTLs that differ. */
@@ -51,6 +51,15 @@ async function planImport(cluster: ClusterTarget, job: Job, file: ExportFile, to
   const differing: string[] = []
   const blocked: string[] = []
   let same = 0
+  const placedAtMs = Date.now()
+  const isSame = ({ dir, value, ttl }: NodeContent, current: NodeContent): boolean => {
+    // A file of release 1.x does not know the TTLs of directories.
+    if (dir && file.header === undefined) return true
+    if (value !== (current.value ?? '')) return false
+    if (ttl === undefined || current.ttl === undefined) return ttl === current.ttl
+    // The lookups for a large file take long, and the TTLs in the store go on counting down.
+    return Math.abs(ttl - (Date.now() - placedAtMs) / 1000 - current.ttl) <= TTL_TOLERANCE_S
+  }
   const compare = async (node: NodeContent): Promise<void> => {
     const { key, dir = false } = node
     const current = missingDirectories.has(parentOf(key)) ? 'missing' : await lookUp(cluster, node, job.signal)
@@ -59,7 +68,7 @@ async function planImport(cluster: ClusterTarget, job: Job, file: ExportFile, to
       // The contents create their directory, which this user may not be allowed to write by itself.
       if (!dir || node.ttl !== undefined || !parents.has(key)) changes.push({ ...setChange(node), prevExist: false })
     } else if (current === 'blocked' || (current.dir === true) !== dir) blocked.push(key)
-    else if (dir ? file.header === undefined || isSameTtl(node, current) : isSameKey(node, current)) same += dir ? 0 : 1
+    else if (isSame(node, current)) same += dir ? 0 : 1
     else if (!replaces) differing.push(key)
     else if (dir) {
       conditions.push({ key, prevIndex: current.modifiedIndex })
@@ -71,12 +80,4 @@ async function planImport(cluster: ClusterTarget, job: Job, file: ExportFile, to
   // Sort, so that each directory comes before its contents.
   changes.sort((a, b) => (a.key < b.key ? -1 : 1))
   return { conditions, changes, same, differing, blocked }
-}
-
-function isSameKey(one: NodeContent, other: NodeContent): boolean {
-  return one.value === (other.value ?? '') && isSameTtl(one, other)
-}
-
-function isSameTtl({ ttl: one }: NodeContent, { ttl: other }: NodeContent): boolean {
-  return one === undefined || other === undefined ? one === other : Math.abs(one - other) <= TTL_TOLERANCE_S
 }

@@ -1,7 +1,7 @@
 /** The dialog of a move, an import or a delete. It stays on the screen for as long as the job runs, and then shows how that ended. */
 import { type ButtonHTMLAttributes, type ComponentChildren, render } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
-import { closeDialog, Dialog, DialogButtons, type DialogProps } from '../../parts/dialog.tsx'
+import { closeDialog, Dialog, type DialogProps } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { useUnloadGuard } from '../../parts/unload-guard.ts'
 import { hrefOf } from '../../state.ts'
@@ -25,7 +25,7 @@ export function JobDialog({ title, onClose, work, button, children }: JobDialogP
     if (!job.isRunning.value && (await job.run(work))) onClose()
   }
   return (
-    <JobView job={job} title={title} onClose={onClose} onSubmit={submit} buttons={<DialogButtons {...button} />}>
+    <JobView job={job} title={title} onClose={onClose} onSubmit={submit} button={button}>
       {children}
     </JobView>
   )
@@ -34,11 +34,12 @@ export function JobDialog({ title, onClose, work, button, children }: JobDialogP
 interface JobViewProps extends DialogProps {
   readonly job: Job
   readonly onSubmit?: (event: SubmitEvent) => void
-  readonly buttons?: ComponentChildren
+  readonly button?: JobDialogProps['button']
 }
 
-function JobView({ job, title, onClose, onSubmit, buttons, children }: JobViewProps) {
+function JobView({ job, title, onClose, onSubmit, button, children }: JobViewProps) {
   const [isRunning, progress, report] = [job.isRunning.value, job.progress.value, job.report.value]
+  const canSubmit = button !== undefined && report === undefined
   useUnloadGuard(isRunning)
   return (
     <Dialog title={report?.title ?? title} onClose={onClose} isBusy={isRunning}>
@@ -53,16 +54,12 @@ function JobView({ job, title, onClose, onSubmit, buttons, children }: JobViewPr
             <progress value={progress.done} max={progress.total} aria-label="Done so far" />
           </>
         )}
-        {(!isRunning && report === undefined && buttons) || (
-          <div class="buttons">
-            <button
-              type="button"
-              onClick={({ currentTarget }) => (isRunning ? job.stop() : closeDialog(currentTarget))}
-            >
-              {isRunning ? 'Stop' : 'Close'}
-            </button>
-          </div>
-        )}
+        <div class="buttons">
+          <button type="button" onClick={({ currentTarget }) => (isRunning ? job.stop() : closeDialog(currentTarget))}>
+            {isRunning ? 'Stop' : canSubmit ? 'Cancel' : 'Close'}
+          </button>
+          {canSubmit && <button type="submit" class="main" {...button} disabled={isRunning || button.disabled} />}
+        </div>
       </form>
     </Dialog>
   )

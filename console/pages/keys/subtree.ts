@@ -25,6 +25,8 @@ export interface SubtreeListing {
   /** The store index of the read. */
   readonly index: number
   readonly clusterId: string
+  /** When the remaining TTLs were read, by the browser's clock. */
+  readonly takenAtMs: number
   readonly nodes: readonly KeyNode[]
   /** Whether the list includes all hidden keys. That requires the root or backup role, and a muster server. */
   readonly includesHiddenKeys: boolean
@@ -50,10 +52,11 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
 }
 
 async function readListing(response: Response, path: string) {
+  const takenAtMs = Date.now()
   const node = await readNode(response, path)
   const { nodes: _children, ...top } = node
   const index = Number(response.headers.get('X-Etcd-Index'))
-  return { top, nodes: flatten(node), index, clusterId: response.headers.get('X-Etcd-Cluster-Id') ?? '' }
+  return { top, nodes: flatten(node), index, takenAtMs, clusterId: response.headers.get('X-Etcd-Cluster-Id') ?? '' }
 }
 
 /**

@@ -72,7 +72,8 @@ export class ExportChecker {
     if (footer === undefined)
       throw damagedExportError(`its last line is missing; it ends after line ${this.#lineNumber}`)
     if (footer.nodes !== digest.nodes) throw damagedExportError(`${digest.nodes} of ${footer.nodes} nodes are there`)
-    if (footer.digest !== digest.toString()) throw damagedExportError('the nodes are not those that were written')
+    if (footer.digest !== digest.toString())
+      throw damagedExportError('the nodes are not those that were written, as after an edit')
     return { header, nodes: digest.nodes }
   }
 }
