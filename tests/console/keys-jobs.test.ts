@@ -131,19 +131,27 @@ test('a move stays on the screen and finishes when the user goes back to another
 
 test('what somebody deletes during a move that goes key by key does not come back at the new path', async () => {
   const { put, remove, read } = store()
-  for (const name of ['stays', 'early', 'late', 'dir/a', 'uncopied']) await put(`/gone/from/${name}`, { value: name })
+  for (const name of ['stays', 'early', 'late', 'dir/a', 'uncopied', 'repeated'])
+    await put(`/gone/from/${name}`, { value: name })
   const page = await openKey('/gone/from')
   await withoutTransactions(page)
   await beforeRequest(page, 'PUT', /\/gone\/to/, () =>
     Promise.all([remove('/gone/from/early'), remove('/gone/from/dir')]),
   )
-  await beforeRequest(page, 'DELETE', /\/gone\/from\/late/, () => remove('/gone/from/late'))
+  await beforeRequest(page, 'GET', /\/gone\/from\/late/, () => remove('/gone/from/late'))
+  // As nginx does when a member dies before it answers.
+  await page.route(/\/gone\/from\/repeated\?prevIndex/, (route) => route.fetch().then(() => route.fallback()))
   await beforeRequest(page, 'GET', /\/gone\/to\/uncopied/, () => remove('/gone/to/uncopied'))
   await startMove(page, '/gone/to')
   const gone = page.getByRole('list', { name: 'deleted or expired during the move' }).getByRole('link')
   await gone.first().waitFor()
   expect(await gone.allTextContents()).toEqual(['dir', 'dir/a', 'early', 'late'].map((name) => `/gone/from/${name}`))
-  expect(await read('/gone/to')).toEqual({ '/gone/to': 'dir', '/gone/to/stays': 'stays' })
+  expect(await read('/gone/to')).toEqual({
+    '/gone/to': 'dir',
+    '/gone/to/stays': 'stays',
+    '/gone/to/repeated': 'repeated',
+  })
+  await page.getByRole('list', { name: 'may have deleted' }).getByText('/gone/to/repeated').waitFor()
   expect(await read('/gone/from')).toEqual({ '/gone/from': 'dir', '/gone/from/uncopied': 'uncopied' })
 })
 

@@ -159,7 +159,7 @@ test('a service that logs in with its token gets a read-only view of its configu
   await page.getByText('hunter2').waitFor()
   await goTo(page, 'Rollouts')
   await page.getByRole('link', { name: 'shop', exact: true }).click()
-  await page.getByText('No copy runs in a group.').waitFor()
+  await page.getByText('No copy runs in the group shop.').waitFor()
   await goTo(page, 'Live')
   await page.getByRole('link', { name: '/config/shop' }).click()
   await page.getByRole('button', { name: 'Start from oldest' }).click()

@@ -12,7 +12,7 @@ import type { Job, Report } from './job.ts'
 import { deleteExactly, lookUp, putChange, setChange } from './single-changes.ts'
 import { readSubtree } from './subtree.ts'
 
-/** The maximum number of nodes in a move without a transaction. Each node costs three requests. */
+/** The maximum number of nodes in a move without a transaction. Each node costs four requests. */
 const MOVED_NODES_MAX = 20_000
 /** A directory is not empty if it has hidden keys that were not listed. */
 const CONFLICTS = [V2ErrorCode.compareFailed, V2ErrorCode.notEmpty]
@@ -46,24 +46,30 @@ export async function move(cluster: ClusterTarget, job: Job, source: KeyNode, to
 
   const kept: string[] = []
   const gone: string[] = []
+  const doubtful: string[] = []
   const halfDeleted = `Everything was copied to ${to}, but a part of ${from} is still there. Check it for newer values, and delete it.`
   await job.each({ verb: 'Deleting', ifUnfinished: halfDeleted }, all, async (node) => {
     const copy = copies.get(node) as KeyNode
-    const found = await lookUp(cluster, copy, job.signal)
-    const isCopied = typeof found !== 'string' && found.value === copy.value
-    const outcome = isCopied ? await deleteExactly(cluster, node) : await lookUp(cluster, node, job.signal)
-    if (outcome === 'deleted') return
-    if (outcome !== 'missing') return void kept.push(node.key)
-    // What somebody has deleted meanwhile must not come back at the new path.
-    if ((await deleteExactly(cluster, copy)) !== 'kept') gone.push(node.key)
+    const [original, found] = await Promise.all([node, copy].map((each) => lookUp(cluster, each, job.signal)))
+    if (original === 'missing') {
+      // What somebody has deleted meanwhile must not come back at the new path.
+      if ((await deleteExactly(cluster, copy)) !== 'kept') gone.push(node.key)
+      return
+    }
+    const outcome =
+      typeof found === 'object' && found.value === copy.value ? await deleteExactly(cluster, node) : 'kept'
+    if (outcome === 'kept') kept.push(node.key)
+    // A proxy that repeats our own delete after a failover gets this answer too, so the copy has to stay.
+    if (outcome === 'missing') doubtful.push(copy.key)
   })
-  if (kept.length + gone.length === 0) return undefined
+  if (kept.length + gone.length + doubtful.length === 0) return undefined
   return {
     title: kept.length > 0 ? 'Partly moved' : 'Moved',
     summary: `${from} was moved to ${to}, with these exceptions.`,
     lists: [
       ['These changed during the move or are not empty, so they also remain at the old path:', kept],
       ['These were deleted or expired during the move, so they are not at the new path:', gone],
+      ['Somebody may have deleted these just as they were moved. Check that they belong at the new path:', doubtful],
     ],
   }
 }

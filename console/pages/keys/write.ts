@@ -1,9 +1,9 @@
 /**
- * Conditional writes and deletes. They succeed only if the key is still at the version that the user saw, so that no concurrent change is
+ * Conditional writes. They succeed only if the key is still at the version that the user saw, so that no concurrent change is
  * lost.
  */
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
-import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
+import { getKey, type KeyNode, putKey } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 
 /** A read before a write must end even if the member hangs, or the write's button would stay disabled. */
@@ -17,17 +17,8 @@ export async function writeValue(
   form: { readonly value: string; readonly ttl?: string },
 ): Promise<boolean> {
   const condition = baseIndex === undefined ? { prevExist: 'false' } : { prevIndex: `${baseIndex}` }
-  return unlessChanged(() => putKey(cluster, key, { ...form, ...condition }))
-}
-
-/** Returns false if another client changed or deleted the key first. */
-export async function deleteUnchanged(cluster: ClusterTarget, { key, modifiedIndex }: KeyNode): Promise<boolean> {
-  return unlessChanged(() => deleteKey(cluster, key, { prevIndex: `${modifiedIndex}` }))
-}
-
-async function unlessChanged(write: () => Promise<unknown>): Promise<boolean> {
   try {
-    await write()
+    await putKey(cluster, key, { ...form, ...condition })
     return true
   } catch (error) {
     const code = codeOf(error)
