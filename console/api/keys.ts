@@ -66,6 +66,8 @@ export function deleteKey(
 export interface FollowKeysOptions {
   /** The index of the first event to deliver. If undefined, only new events are delivered. */
   readonly fromIndex?: number | undefined
+  /** Hidden names, such as `_meta`, whose keys are included. etcd and muster 1.3.0 do not support this. */
+  readonly hiddenNames?: readonly string[]
   /** Stops the watch. */
   readonly signal: AbortSignal
   /** `isPast` is true for an event that happened before the connection was opened. */
@@ -118,7 +120,7 @@ export async function followKeys(cluster: ClusterTarget, path: string, options: 
     document.addEventListener('visibilitychange', closeIfHidden, { signal: connected })
     let silence: ReturnType<typeof setTimeout> | undefined
     try {
-      const response = await openEvents(cluster, path, nextIndex, connected)
+      const response = await openEvents(cluster, path, nextIndex, connected, options.hiddenNames)
       const start = positionOf(response)
       const check = await history.verify({ ...start, events: [] }, () => readQuorumPosition(cluster, path, connected))
       if (check.kind === 'gone') {
@@ -236,10 +238,12 @@ export async function openEvents(
   key: string,
   fromIndex: number | undefined,
   signal: AbortSignal,
+  hiddenNames: readonly string[] = [],
 ): Promise<Response> {
   if (CLUSTERS_WITHOUT_EVENTS_API.has(cluster.base)) return openWatch(cluster, key, fromIndex, signal)
   try {
     const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${fromIndex ?? 0}` })
+    for (const name of hiddenNames) query.append('hidden', name)
     return await fetchApi(cluster, `muster/v1/events?${query}`, { signal })
   } catch (error) {
     if (!(error instanceof HttpApiError && error.code === 0 && error.status === 404)) throw error

@@ -2,7 +2,7 @@
  * Tests every page against a busy cluster at desktop, tablet and phone widths, and takes the screenshots for `docs/console.md`.
  *
  * `UPDATE_PICTURES=yes npx vitest run console/pictures` retakes the screenshots, which needs five minutes to fill the charts.
- * `PICTURES_DIR=FOLDER` saves every page at every width in that folder for manual review.
+ * `PICTURES_DIR=FOLDER` saves every page at every width, light and dark, in that folder for manual review.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,9 +19,9 @@ const UPDATED = process.env['UPDATE_PICTURES'] === 'yes'
 const FOLDER = process.env['PICTURES_DIR']
 /** Of the charts, 5 s each. */
 const SAMPLES = UPDATED ? 60 : 1
-const PHONE = { width: 390, height: 760 }
+const PHONE = { width: 360, height: 760 }
 const TABLET = { width: 820, height: 900 }
-const DESKTOP = { width: 1400, height: 760 }
+const DESKTOP = { width: 1280, height: 760 }
 
 /** Name, address, and a text that has to be in view at every width without scrolling. */
 const PAGES = [
@@ -34,7 +34,7 @@ const PAGES = [
   ['live', 'live', 'products-8'],
   ['users', 'users', 'Authentication is'],
 ] as const
-const IN_DOCS = [...PAGES.map(([name]) => `${name}-${DESKTOP.width}`), 'keys-390', 'services-390', 'stale-820']
+const IN_DOCS = [...PAGES.map(([name]) => `${name}-${DESKTOP.width}`), 'keys-360', 'services-360', 'stale-820']
 const CONFIG = {
   'checkout/limits.json': JSON.stringify({ requests: { perSecond: 1500, burst: 3000 }, timeoutMs: 250 }, null, 2),
   'checkout/database': 'postgres://db1.internal:5432/checkout',
@@ -83,8 +83,10 @@ test('every page fits every screen width and shows the content described in the 
 
   await page.goto(`${url}/muster/console/#/services`)
   await page.locator('.instance').first().waitFor()
-  expect(await page.locator('.service .name').allTextContents()).toEqual(['mail', 'checkout', 'search', 'api', 'web'])
-  expect(await page.locator('.instance .id').first().textContent()).toBe('checkout-2')
+  await expect
+    .poll(() => page.locator('.service .name').allTextContents())
+    .toEqual(['mail', 'web', 'checkout', 'search', 'api'])
+  expect(await page.locator('.instance .id', { hasText: 'checkout' }).first().textContent()).toBe('checkout-2')
   const looks = await page.evaluate<string[][]>(`[...document.querySelectorAll('.instance .tag')].map((tag) =>
     [getComputedStyle(tag).backgroundColor, getComputedStyle(tag, '::before').content])`)
   for (const at of [0, 1]) expect(new Set(looks.map((look) => look[at])).size, 'one for each status').toBe(4)
@@ -114,7 +116,10 @@ async function atEveryWidth(page: Page, name: string, wanted: Locator): Promise<
     })
     const links = page.getByRole('navigation', { name: 'Pages' })
     expect(await links.evaluate((nav) => nav.scrollWidth - nav.clientWidth), `links beyond the edge of ${shot}`).toBe(0)
-    if (FOLDER !== undefined) await page.screenshot({ path: join(FOLDER, `${shot}.png`) })
+    for (const colorScheme of FOLDER === undefined ? [] : (['dark', 'light'] as const)) {
+      await page.emulateMedia({ colorScheme })
+      await page.screenshot({ path: join(FOLDER ?? '', `${shot}-${colorScheme}.png`) })
+    }
     if (!IN_DOCS.includes(shot)) continue
     const path = join(ROOT, 'docs', 'images', `${size === PHONE ? `${name}-phone` : name}.png`)
     if (UPDATED) await page.screenshot({ path })
@@ -164,8 +169,8 @@ async function fill({ client, urls }: Cluster): Promise<void> {
     await client.put(url, address, { value: `${host}:8080`, ttl: 900 })
     if (status === 'critical' || status === 'draining') await client.delete(url, address)
   }
-  await client.put(url, '/services/mail/mail-1', { value: '10.0.3.1:25' })
-  await client.delete(url, '/services/mail/mail-1')
+  await client.put(url, '/services/mail/mail-1', { value: '10.0.3.1:25', ttl: 1 })
+  await eventually('its expiry', async () => (await client.get(url, '/services/mail/mail-1')).status === 404)
   await client.put(url, '/config/search/index', { value: 'products-8' })
   for (const [user, role, path] of [
     ['deploy', 'config-writer', '/config/*'],
