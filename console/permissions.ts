@@ -3,6 +3,7 @@
  *
  * The roles are unknown for a guest, who is prompted to log in when a request is refused, and on etcd, which does not report them.
  */
+
 import { computed, effect, signal, untracked } from '@preact/signals'
 import { groupsNamedIn } from '../src/attention/groups.ts'
 import { ROOT, type RoleJson } from '../src/auth/access.ts'
@@ -11,6 +12,7 @@ import { fetchJson } from './api/http.ts'
 import { isAuthEnabled } from './api/login.ts'
 import { pollWhileVisible } from './api/polling.ts'
 import { ruleOf } from './pages/users/access-check.ts'
+import { isDialogOpen } from './parts/dialog.tsx'
 import { cluster, isReadOnly, loginVersion, user } from './state.ts'
 
 /** The API has no watch for users and roles. */
@@ -46,7 +48,7 @@ effect(() => {
     hasAuth.value = found.enabled
     const text = JSON.stringify([found.enabled, found.roles])
     // Pages start again with the new permissions, which would close a dialog that the user is working in.
-    if (text === shown || (shown !== undefined && document.querySelector('main dialog') !== null)) return
+    if (text === shown || (shown !== undefined && isDialogOpen())) return
     roles.value = found.roles
     if (shown !== undefined) loginVersion.value += 1
     shown = text

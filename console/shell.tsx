@@ -3,9 +3,12 @@
  *
  * Each page in `pages/` is loaded when it is first opened, and runs inside an error boundary so that its failure does not break the layout.
  */
+
 import { signal, useSignal, useSignalEffect } from '@preact/signals'
-import { Component, type ComponentChildren, type ComponentType } from 'preact'
+import type { ComponentChildren, ComponentType } from 'preact'
+import { useErrorBoundary } from 'preact/hooks'
 import { setLoginPrompt } from './api/http.ts'
+import { setting } from './parts/hooks.ts'
 import { LoginDialog, pendingLogin, promptForLogin } from './parts/login.tsx'
 import { Notice } from './parts/notice.tsx'
 import { isStale, StaleWarning } from './parts/stale.tsx'
@@ -115,13 +118,7 @@ function LoginStatus() {
         </button>
       )}
       {user.value === undefined && hasAuth.value && (
-        <button
-          type="button"
-          class="plain"
-          onClick={() => {
-            isLoginOpen.value = true
-          }}
-        >
+        <button type="button" class="plain" onClick={setting(isLoginOpen, true)}>
           Log in
         </button>
       )}
@@ -151,27 +148,17 @@ function ClusterSelect() {
 }
 
 /** Shows an error message in place of a page that has thrown. */
-class ErrorBoundary extends Component<{ readonly children: ComponentChildren }, { readonly errorMessage: string }> {
-  override state = { errorMessage: '' }
-
-  override componentDidCatch(error: unknown): void {
-    this.setState({ errorMessage: messageOf(error) })
-  }
-
-  override render() {
-    const { errorMessage } = this.state
-    if (errorMessage === '') return this.props.children
-    return (
-      <>
-        <Notice kind="bad">This page has failed: {errorMessage}. The others still work.</Notice>
-        <div>
-          <button type="button" onClick={() => location.reload()}>
-            Reload
-          </button>
-        </div>
-      </>
-    )
-  }
+function ErrorBoundary({ children }: { readonly children: ComponentChildren }) {
+  const [error] = useErrorBoundary()
+  if (error === undefined) return <>{children}</>
+  return (
+    <Notice kind="bad">
+      This page has failed: {messageOf(error)}. The others still work.{' '}
+      <button type="button" onClick={() => location.reload()}>
+        Reload
+      </button>
+    </Notice>
+  )
 }
 
 /** The error's message without its final full stop. */

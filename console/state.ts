@@ -50,7 +50,10 @@ export function logIn(login: string | undefined): void {
   if (!isSameUser) loginVersion.value += 1
 }
 
-/** Clears the login and reloads the page, which is the only sure way to discard all data loaded with that login. */
+/**
+ * Reloads the page without the login, which is the only sure way to discard all data loaded with it. The login goes first, so that it is
+ * gone even if the user stays for the sake of an unsaved edit.
+ */
 export function logOut(): void {
   logIn(undefined)
   location.reload()

@@ -2,32 +2,14 @@
  * API calls for transactions, the history with authors, and reverts. etcd lacks these endpoints, so this module also distinguishes an
  * unsupported endpoint from a refused request.
  */
-import type { PlannedChange } from '../../src/client/keys/changes.ts'
+
+import type { PlannedChange, TxnChange, TxnCondition } from '../../src/client/keys/changes.ts'
 import { type ClusterTarget, fetchJson, HttpApiError } from './http.ts'
 import type { KeyEvent } from './keys.ts'
 
 /** The maximum number of changes in one transaction. */
 export const CHANGES_MAX = 10_000
 const UPGRADE_REQUIRED = 600
-
-export interface ApiTxnCondition {
-  readonly key: string
-  readonly prevExist?: boolean
-  readonly prevIndex?: number
-  /** Requires that the key exists, and that nothing at or below it has changed after this store index. */
-  readonly unchangedSince?: number
-}
-
-export interface ApiTxnChange {
-  readonly action: 'set' | 'delete'
-  readonly key: string
-  readonly value?: string | undefined
-  readonly dir?: boolean
-  readonly recursive?: boolean
-  readonly ttl?: number | undefined
-  readonly prevExist?: boolean
-  readonly prevIndex?: number
-}
 
 export interface HistoryResponse {
   /** Newest first. */
@@ -47,8 +29,8 @@ export function isUnsupported(error: unknown): boolean {
  */
 export async function transact(
   cluster: ClusterTarget,
-  conditions: readonly ApiTxnCondition[],
-  changes: readonly ApiTxnChange[],
+  conditions: readonly TxnCondition[],
+  changes: readonly TxnChange[],
   note: string,
 ): Promise<boolean> {
   if (changes.length > CHANGES_MAX) return false

@@ -5,6 +5,7 @@
  * `parts/login.tsx`.
  */
 
+import { ApiReader } from '../../src/attention/api-reader.ts'
 import type { Position } from '../../src/client/watch/history.ts'
 import { INCARNATION_HEADER } from '../../src/platform/cluster-identity.ts'
 
@@ -78,8 +79,10 @@ export interface ApiRequestOptions {
   /** Sent as JSON. */
   readonly json?: unknown
   readonly signal?: AbortSignal | undefined
-  /** A `USER:PASSWORD` to use instead of the current login. An empty string sends the request as a guest and never prompts for a login. */
+  /** A `USER:PASSWORD` to use instead of the current login. An empty string sends the request as a guest. Neither prompts for a login. */
   readonly login?: string
+  /** A guest is not prompted to log in, because the page can do without the answer. */
+  readonly isOptional?: boolean
   /** Marks a request that changes nothing, regardless of its method. */
   readonly isDryRun?: boolean
 }
@@ -99,7 +102,8 @@ export async function fetchApi(
   if (response.ok) return response
   if (isProxyLogin(response, options)) throw new HttpApiError(0, PROXY_LOGIN_MESSAGE)
   if (response.status !== UNAUTHORIZED) throw await errorOf(response, options)
-  if (options.login === undefined && (await promptLogin(cluster, path, login))) {
+  const mayPrompt = options.login === undefined && (login !== undefined || options.isOptional !== true)
+  if (mayPrompt && (await promptLogin(cluster, path, login))) {
     options.signal?.throwIfAborted()
     return fetchApi(cluster, path, options)
   }
@@ -115,14 +119,18 @@ export function positionOf({ headers }: Response): Position {
 }
 
 /** A GET for `src/attention/`. It never prompts a guest to log in, because the page says what could not be read instead. */
-export async function fetchWithoutPrompt(cluster: ClusterTarget, target: string, signal: AbortSignal) {
+export async function fetchWithoutPrompt(cluster: ClusterTarget, target: string, signal?: AbortSignal) {
   try {
-    const response = await fetchApi(cluster, target.slice(1), { signal, login: loginOf(cluster) ?? '' })
+    const response = await fetchApi(cluster, target.slice(1), { signal, isOptional: true })
     return { status: response.status, text: await response.text() }
   } catch (error) {
     if (error instanceof HttpApiError) return { status: error.status, text: '' }
     throw error
   }
+}
+
+export function readerOf(cluster: ClusterTarget, signal: AbortSignal): ApiReader {
+  return new ApiReader((target) => fetchWithoutPrompt(cluster, target, signal), signal, Date.now())
 }
 
 const UNAUTHORIZED = 401

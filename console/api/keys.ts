@@ -1,33 +1,24 @@
 /**
  * API calls and types for reading, writing and watching keys through the v2 API. `http.ts` handles errors and logins.
  */
+import type { ChangeJson, NodeJson } from '../../src/client/keys/node.ts'
 import { type Position, WatchedHistory } from '../../src/client/watch/history.ts'
 import { pause } from '../../src/platform/backoff.ts'
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf } from './http.ts'
 import { isPermissionDenied } from './messages.ts'
-import { waitUntilVisible } from './polling.ts'
+import { RETRY_MS, waitUntilVisible } from './polling.ts'
 
-/** A key, or a directory with the requested children. */
-export interface KeyNode {
+/** A key, or a directory with the requested children. Only the root lacks indexes. */
+export interface KeyNode extends NodeJson {
   readonly key: string
-  readonly value?: string
-  readonly dir?: boolean
   readonly nodes?: readonly KeyNode[]
-  /** The remaining TTL in seconds. */
-  readonly ttl?: number
-  readonly expiration?: string
   readonly createdIndex: number
   readonly modifiedIndex: number
 }
 
-export interface KeyEvent {
-  readonly action: string
+export interface KeyEvent extends ChangeJson {
   readonly node: KeyNode
   readonly prevNode?: KeyNode
-  /** This field and the following ones are muster extensions that etcd does not send. */
-  readonly time?: string
-  readonly author?: string
-  readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }
 }
 
 /** Builds the API path for a key. Each path segment is escaped. */
@@ -87,8 +78,6 @@ export interface FollowKeysOptions {
  */
 export type WatchGap = 'cleared' | 'replaced' | 'reconnected'
 
-/** The delay between connection attempts. */
-const RETRY_MS = 1000
 /** Three heartbeats of muster's stream. A machine that loses power never closes its connections. */
 const SILENT_MS_MAX = 15_000
 const EVENT_INDEX_CLEARED = 401
@@ -180,9 +169,34 @@ async function readQuorumPosition(cluster: ClusterTarget, path: string, signal: 
 }
 
 /** If a watch has failed because its index is too old: the oldest index in the history. The error has it as `[OLDEST/REQUESTED]`. */
-export function oldestIndexOf(error: unknown): number | undefined {
+function oldestIndexOf(error: unknown): number | undefined {
   if (!(error instanceof HttpApiError) || error.code !== EVENT_INDEX_CLEARED) return undefined
   return Number(/\[(\d+)\//.exec(error.causeText)?.[1] ?? error.index + 1)
+}
+
+/** The store's current position, and the oldest index from which a watch can still start. */
+export interface HistoryRange extends Position {
+  readonly oldest: number
+}
+
+/** @param path A directory that the user may read. */
+export async function readHistoryRange(
+  cluster: ClusterTarget,
+  path: string,
+  signal: AbortSignal,
+): Promise<HistoryRange> {
+  try {
+    // No endpoint returns the oldest index, but the error for a watch from index 1 includes it.
+    // Use muster's stream, because nginx withholds the headers of a v2 watch until its first event.
+    const response = await openEvents(cluster, path, 1, signal)
+    await response.body?.cancel()
+    return { oldest: 1, ...positionOf(response) }
+  } catch (error) {
+    const oldest = oldestIndexOf(error)
+    if (oldest === undefined) throw error
+    const { index, clusterId } = error as HttpApiError
+    return { oldest, index, clusterId }
+  }
 }
 
 /** The replay ends after this long without an event, because the last matching event may be older than the store index. */
@@ -233,7 +247,7 @@ export async function replayHistory(
 const CLUSTERS_WITHOUT_EVENTS_API = new Set<string>()
 
 /** Opens muster's event stream, which batches events and reports the index even when no key matches. Falls back to a v2 streaming watch. */
-export async function openEvents(
+async function openEvents(
   cluster: ClusterTarget,
   key: string,
   fromIndex: number | undefined,

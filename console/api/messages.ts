@@ -45,6 +45,13 @@ export function describeError(error: unknown): string {
   }
 }
 
+/** Describes why a page cannot show a directory. */
+export function describeUnreadable(path: string, error: HttpApiError): string {
+  return isPermissionDenied(error)
+    ? `Permission denied for ${path}. Log in as a user who can read it, or choose another directory.`
+    : `${path} cannot be read: ${error.message}. Choose another directory.`
+}
+
 export function mayBeApplied(error: unknown): boolean {
   return error instanceof HttpApiError && error.mayBeApplied
 }

@@ -25,6 +25,11 @@ export function Dialog({ title, onClose, isBusy = false, children }: DialogProps
   )
 }
 
+/** Whether the user is working in a dialog of the page. */
+export function isDialogOpen(): boolean {
+  return document.querySelector('main dialog[open]') !== null
+}
+
 /** Closes the enclosing dialog through the DOM, which restores the previous focus. */
 export function closeDialog(within: Element): void {
   within.closest('dialog')?.close()

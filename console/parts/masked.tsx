@@ -1,7 +1,9 @@
 /** Hides a value that looks like a secret until the user clicks Show. Until then the value is not in the DOM. */
+
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { looksSecret, MASK } from '../secrets.ts'
+import { setting } from './hooks.ts'
 
 export interface MaskedProps {
   readonly path: string
@@ -18,12 +20,7 @@ export function Masked({ path, values, children }: MaskedProps) {
     <p class="bar">
       <code aria-hidden="true">{MASK}</code>
       <span class="quiet">This looks like a secret.</span>
-      <button
-        type="button"
-        onClick={() => {
-          revealedPath.value = path
-        }}
-      >
+      <button type="button" onClick={setting(revealedPath, path)}>
         Show
       </button>
     </p>

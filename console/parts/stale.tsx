@@ -4,15 +4,17 @@
  * It polls the member's health, because a member without a quorum still serves reads and keeps watches open, so a page would not notice.
  * Pages report a broken watch through `useWatchStatus`.
  */
+
 import { computed, type ReadonlySignal, signal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useEffect } from 'preact/hooks'
 import type { ClusterOverview } from '../api/cluster.ts'
-import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, loginOf } from '../api/http.ts'
+import { type ClusterTarget, fetchApi, fetchJson, HttpApiError } from '../api/http.ts'
 import { describeError } from '../api/messages.ts'
 import { pollWhileVisible } from '../api/polling.ts'
 import { formatDateTime } from '../format.ts'
 import { cluster, loginVersion } from '../state.ts'
+import { useAbortable } from './hooks.ts'
 
 /** A member that takes longer to respond to the health check counts as unreachable. */
 const HEALTH_MS_MAX = 5000
@@ -47,21 +49,22 @@ export function useWatchStatus(isConnected: ReadonlySignal<boolean>): void {
 
 export function StaleWarning() {
   const currentCluster = cluster.value
-  useEffect(() => {
-    const abortController = new AbortController()
-    healthProblem.value = undefined
-    lastCurrentMs.value = undefined
-    void pollWhileVisible(abortController.signal, async () => {
-      const problem = await checkHealth(currentCluster, abortController.signal)
-      if (abortController.signal.aborted) return
-      healthProblem.value = problem
-      if (!isStale.value) lastCurrentMs.value = Date.now()
-    })
-    return () => abortController.abort()
-  }, [currentCluster])
+  useAbortable(
+    (signal) => {
+      healthProblem.value = undefined
+      lastCurrentMs.value = undefined
+      void pollWhileVisible(signal, async () => {
+        const problem = await checkHealth(currentCluster, signal)
+        if (signal.aborted) return
+        healthProblem.value = problem
+        if (!isStale.value) lastCurrentMs.value = Date.now()
+      })
+    },
+    [currentCluster],
+  )
   useEffect(() => {
     if (currentCluster.name !== '') return
-    fetchJson<ClusterOverview>(currentCluster, 'muster/v1/cluster', { login: loginOf(currentCluster) ?? '' }).then(
+    fetchJson<ClusterOverview>(currentCluster, 'muster/v1/cluster', { isOptional: true }).then(
       (report) => {
         lastReport.value ??= report
       },

@@ -33,11 +33,11 @@ export async function* checkTokens(api: ApiReader): AsyncGenerator<CheckFinding>
   yield* expiring.filter(({ id }) => id !== ownToken?.id).map((token) => itemOf(token, nowMs, true))
 }
 
-function expiryMsOf({ expiration }: TokenJson): number {
+export function expiryMsOf({ expiration }: TokenJson): number {
   return expiration === undefined ? Number.POSITIVE_INFINITY : Date.parse(expiration)
 }
 
-function needsRenewal(token: TokenJson, nowMs: number): boolean {
+export function needsRenewal(token: TokenJson, nowMs: number): boolean {
   if (token.expiration === undefined) return false
   const fromMs = Date.parse(token.created)
   const toMs = expiryMsOf(token)

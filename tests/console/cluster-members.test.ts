@@ -17,7 +17,7 @@ test('the command of Add a member starts a healthy member, and can be shown agai
   const [port, peerPort] = [await freePort(), await freePort()]
   const page = await openConsole(urls[0])
   const dialog = page.getByRole('dialog')
-  const command = () => dialog.getByLabel('Command line').inputValue()
+  const command = () => dialog.getByTitle('Command line').textContent()
   await press(page, 'Add a member')
   await dialog.getByLabel('Name').fill('m1')
   await dialog.getByLabel('Peer URL').fill(`http://127.0.0.1:${peerPort}`)
@@ -67,15 +67,15 @@ test('on a cluster from muster init, the commands of Add and Remove keep its fol
     await dialog.getByLabel('Peer URL').fill(`https://127.0.0.1:${peerPort}`)
     await dialog.getByLabel('Client URL').fill(url)
     await press(dialog, 'Show the command')
-    await site.run(await dialog.getByLabel('Command that adds it').inputValue())
-    return dialog.getByLabel('Command line').inputValue()
+    await site.run(await dialog.getByTitle('Command that adds it').textContent())
+    return dialog.getByTitle('Command line').textContent()
   }
 
   // One that never starts, which the cluster knows by its id alone.
   await add('never')
   await press(dialog, 'Close')
   await page.getByRole('row').filter({ hasText: 'not started' }).getByRole('button', { name: 'Remove' }).click()
-  const removal = await dialog.getByLabel('Command line').inputValue()
+  const removal = await dialog.getByTitle('Command line').textContent()
   expect(await dialog.getByRole('button', { name: 'Remove' }).count()).toBe(0)
   await site.run(removal)
   await dialog.getByText('was removed').waitFor()
@@ -87,7 +87,7 @@ test('on a cluster from muster init, the commands of Add and Remove keep its fol
   await site.healthy()
   await press(dialog, 'Close')
   await press(page, 'Remove b')
-  expect(await dialog.getByLabel('Command line').inputValue()).toBe('muster init --remove b')
+  expect(await dialog.getByTitle('Command line').textContent()).toBe('muster init --remove b')
 })
 
 test('Remove refuses to stop writes, and leads to another console after it removed the serving member', async () => {

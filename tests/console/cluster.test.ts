@@ -108,7 +108,7 @@ test('adds a member, shows the command that starts it, and removes the member ag
   await dialog.getByLabel('Name').fill('<script>')
   await dialog.getByLabel('peer URL').fill(peerUrl)
   await dialog.getByRole('button', { name: 'Add' }).click()
-  const command = await dialog.getByLabel('Command line').inputValue()
+  const command = await dialog.getByTitle('Command line').textContent()
   expect(command).toContain("musterd --name '<script>' --initial-cluster-state existing")
   expect(command).toContain(`,<script>=${peerUrl}'`)
   await dialog.getByText('Waiting for <script> to start').waitFor()
@@ -131,7 +131,7 @@ test('a background tab stops polling, and polls immediately when it becomes visi
   const turn = (state: string): Promise<void> =>
     page.evaluate((now) => {
       const { document } = globalThis as unknown as { readonly document: EventTarget }
-      Object.defineProperty(document, 'visibilityState', { value: now, configurable: true })
+      Object.defineProperty(document, 'hidden', { value: now === 'hidden', configurable: true })
       document.dispatchEvent(new Event('visibilitychange'))
     }, state)
   /** Lets a minute pass in the page. Requests are heard of in their order, so after one more all before it were counted. */

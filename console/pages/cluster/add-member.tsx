@@ -2,6 +2,7 @@
  * The dialog that adds a member, and then shows the command that starts it. On a cluster from `muster init` it only shows commands, because
  * the member needs certificates that only that command can make.
  */
+
 import { signal, useSignal } from '@preact/signals'
 import {
   defaultClientUrl,
@@ -14,10 +15,11 @@ import {
 } from '../../../src/client/cluster/new-member.ts'
 import { majorityOf, quorumOf } from '../../../src/client/cluster/quorum.ts'
 import { addMember, type ClusterMember, type ClusterOverview } from '../../api/cluster.ts'
+import { CommandBox } from '../../parts/command.tsx'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
+import { boundTo } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
-import { CommandBox } from './command-box.tsx'
 import { type DialogStep, type MembershipDialogProps, runChange } from './membership-dialogs.tsx'
 
 /** The cluster learns a member's name and client URL only when it starts. For any member but the last, the dialog asks for them again. */
@@ -70,10 +72,7 @@ export function AddMemberDialog({ report, member, onClose }: MembershipDialogPro
             required
             readOnly={member !== undefined}
             placeholder={`${scheme}://10.0.0.4:2380`}
-            value={peerUrl.value}
-            onInput={({ currentTarget }) => {
-              peerUrl.value = currentTarget.value
-            }}
+            {...boundTo(peerUrl)}
           />
         </label>
         <label>
@@ -110,7 +109,7 @@ function StartMemberDialog({ report, member, onClose }: MembershipDialogProps<Ne
             {isSecure && ' and the same TLS flags as the other members'}:
           </p>
         )}
-        <CommandBox label="Command line" lines={startCommand(report, member)} />
+        <CommandBox lines={startCommand(report, member)} />
         <Progress report={report} member={member} />
         <div class="buttons">
           <button type="button" class="main" onClick={onClose}>

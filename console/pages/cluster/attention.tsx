@@ -2,34 +2,25 @@
  * The "Needs attention" list of problems with services, rollouts and tokens. It has the same items as `muster status`, each with a link to
  * its page and the commands that address it.
  */
-import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
-import { type AttentionReport, buildAttentionReport } from '../../../src/attention/attention.ts'
+
+import { buildAttentionReport } from '../../../src/attention/attention.ts'
 import type { AttentionItem } from '../../../src/attention/item.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { fetchWithoutPrompt } from '../../api/http.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, hrefOf, loginVersion, page } from '../../state.ts'
+import { usePoll } from '../../parts/use-poll.ts'
+import { hrefOf, page } from '../../state.ts'
 
 /** Polls less often in a large system, where the reads take longer. */
 export const attentionPauseMs = (tookMs: number): number => Math.min(Math.max(5_000, 20 * tookMs), 30_000)
 
 export function AttentionList({ areMembersHealthy }: { readonly areMembersHealthy: boolean }) {
-  const attention = useSignal<AttentionReport | undefined>(undefined)
-  const currentCluster = cluster.value
-  useEffect(() => {
-    const abortController = new AbortController()
-    const poll = async (): Promise<void> => {
-      const found = await buildAttentionReport((target, signal) =>
-        fetchWithoutPrompt(currentCluster, target, AbortSignal.any([signal, abortController.signal])),
-      )
-      if (!abortController.signal.aborted) attention.value = found
-    }
-    void pollWhileVisible(abortController.signal, poll, attentionPauseMs)
-    return () => abortController.abort()
-  }, [currentCluster, loginVersion.value, areMembersHealthy])
+  const attention = usePoll(
+    (cluster, stopped) =>
+      buildAttentionReport((target, signal) => fetchWithoutPrompt(cluster, target, AbortSignal.any([signal, stopped]))),
+    { pauseMs: attentionPauseMs, inputs: [areMembersHealthy] },
+  )
   const { items = [], omitted = 0, unchecked = [] } = attention.value ?? {}
   const isClear = attention.value !== undefined && items.length + unchecked.length === 0
   return (

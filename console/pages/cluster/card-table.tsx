@@ -30,7 +30,7 @@ export function CardTable<Row extends { readonly id: string }>({
           <tr>
             {columns.map(({ title, hint, kind = 'number' }) => (
               <th key={title} class={kind} title={hint}>
-                <span class={kind === 'changes' ? 'unseen' : ''}>{title}</span>
+                <span class={kind === 'changes' ? 'offscreen' : ''}>{title}</span>
               </th>
             ))}
           </tr>

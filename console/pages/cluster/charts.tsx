@@ -120,7 +120,7 @@ function SmallChart({ chart, report, history, members, times, hoveredIndex, samp
         <span class="values">
           {members.map((member, index) => (
             <span key={member.id} class={colourClass(member.id)} title={memberNameOf(member)}>
-              <span class="unseen">{memberNameOf(member)} </span>
+              <span class="offscreen">{memberNameOf(member)} </span>
               {chart.format(lines[index]?.[sampleIndex])}
             </span>
           ))}

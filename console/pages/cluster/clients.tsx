@@ -5,11 +5,10 @@
 import { useSignal } from '@preact/signals'
 import type { ClientsJson } from '../../../src/api.ts'
 import { fetchJson } from '../../api/http.ts'
-import { isPermissionDenied } from '../../api/messages.ts'
 import { formatInteger, formatNumber, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { usePoll } from '../../parts/use-poll.ts'
 import { CardTable } from './card-table.tsx'
-import { usePoll } from './use-poll.ts'
 
 export function Clients() {
   const isOpen = useSignal(false)
@@ -27,16 +26,12 @@ export function Clients() {
 }
 
 function ClientTable() {
-  const { last, problem } = usePoll((cluster, signal, stop) =>
-    fetchJson<ClientsJson>(cluster, 'muster/v1/clients', { signal }).catch((error: unknown) => {
-      // Each further request would prompt for a login again.
-      if (isPermissionDenied(error)) stop()
-      throw error
-    }),
+  const { value, problem } = usePoll((cluster, signal) =>
+    fetchJson<ClientsJson>(cluster, 'muster/v1/clients', { signal }),
   )
   if (problem !== undefined) return <Notice kind="bad">{problem}</Notice>
-  if (last === undefined) return <p class="quiet">Loading…</p>
-  const { seconds, refused, busiest } = last.value
+  if (value === undefined) return <p class="quiet">Loading…</p>
+  const { seconds, refused, busiest } = value
   const rows = new Map([...refused, ...busiest].map((client) => [client.address, { ...client, id: client.address }]))
   return (
     <CardTable

@@ -4,13 +4,12 @@ import { type EtcdReport, getEtcdReport, type ListedMember } from '../../api/clu
 import { formatDateTime, formatInteger, formatMs, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
+import { usePoll } from '../../parts/use-poll.ts'
 import { CardTable, type Column } from './card-table.tsx'
 import { MemberName } from './members.tsx'
-import { usePoll } from './use-poll.ts'
 
 export function EtcdView() {
-  const { last, problem } = usePoll(getEtcdReport)
-  const current = last?.value
+  const { value: current, problem } = usePoll(getEtcdReport)
   return (
     <>
       <div class="cluster-head">

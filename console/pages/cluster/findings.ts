@@ -31,13 +31,7 @@ export function findProblems(report: ClusterOverview): readonly HealthFinding[] 
   const { reachable, needed } = quorumOf(report.members)
   const found = [
     ...checkQuorum(report),
-    ...report.members.flatMap((member) => [
-      ...checkReachable(member, reachable >= needed),
-      ...checkStartup(member),
-      ...checkAlarms(member),
-      ...checkDisk(member),
-      ...checkLag(member),
-    ]),
+    ...report.members.flatMap((member) => [...checkReachable(member, reachable >= needed), ...checkMember(member)]),
     ...checkVersions(report),
   ]
   return [...found.filter(({ kind }) => kind === 'bad'), ...found.filter(({ kind }) => kind === 'warn')]
@@ -82,34 +76,20 @@ function* checkReachable(member: ClusterMember, canRemove: boolean): Generator<H
   yield { kind: 'bad', text }
 }
 
-function* checkStartup(member: ClusterMember): Generator<HealthFinding> {
-  if (member.answers !== 'now' || !member.starting) return
-  yield { kind: 'warn', text: `${memberNameOf(member)} runs, but does not serve yet: ${member.starting}.` }
-}
-
-function* checkAlarms(member: ClusterMember): Generator<HealthFinding> {
-  for (const { text } of member.alarms ?? []) yield { kind: 'bad', text: `${memberNameOf(member)}: ${text}` }
-}
-
-function* checkDisk(member: ClusterMember): Generator<HealthFinding> {
-  const { diskBytes, diskFreeBytes, answers } = member
-  if (answers !== 'now' || !diskBytes || typeof diskFreeBytes !== 'number') return
-  const free = diskFreeBytes / diskBytes
-  if (free >= DISK_FREE_WARNING) return
-  const text = `The disk of ${memberNameOf(member)} is nearly full: ${formatBytes(diskFreeBytes)} of ${formatBytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
-  yield { kind: free < DISK_FREE_CRITICAL ? 'bad' : 'warn', text }
-}
-
-function* checkLag(member: ClusterMember): Generator<HealthFinding> {
-  const { answers, isLearner, behind } = member
+function* checkMember(member: ClusterMember): Generator<HealthFinding> {
+  const { answers, starting, alarms = [], diskBytes, diskFreeBytes, isLearner, behind } = member
+  const name = memberNameOf(member)
+  if (answers === 'now' && starting) yield { kind: 'warn', text: `${name} runs, but does not serve yet: ${starting}.` }
+  for (const { text } of alarms) yield { kind: 'bad', text: `${name}: ${text}` }
   if (answers !== 'now') return
-  if (isLearner) {
-    yield {
-      kind: 'warn',
-      text: `${memberNameOf(member)} is catching up. It becomes a voting member automatically.`,
-    }
-  } else if ((behind ?? 0) > LAG_ENTRIES_MAX) {
-    const text = `${memberNameOf(member)} is about ${formatApproximate(behind)} entries behind the leader. If the lag grows, check its disk and network.`
+  const free = diskBytes && typeof diskFreeBytes === 'number' ? diskFreeBytes / diskBytes : 1
+  if (free < DISK_FREE_WARNING) {
+    const text = `The disk of ${name} is nearly full: ${formatBytes(diskFreeBytes)} of ${formatBytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
+    yield { kind: free < DISK_FREE_CRITICAL ? 'bad' : 'warn', text }
+  }
+  if (isLearner) yield { kind: 'warn', text: `${name} is catching up. It becomes a voting member automatically.` }
+  else if ((behind ?? 0) > LAG_ENTRIES_MAX) {
+    const text = `${name} is about ${formatApproximate(behind)} entries behind the leader. If the lag grows, check its disk and network.`
     yield { kind: 'warn', text }
   }
 }

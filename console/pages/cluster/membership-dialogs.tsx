@@ -15,11 +15,11 @@ import { type ClusterMember, type ClusterOverview, removeMember, transferLeaders
 import { HttpApiError } from '../../api/http.ts'
 import { describeWriteFailure } from '../../api/messages.ts'
 import { formatList } from '../../format.ts'
+import { CommandBox } from '../../parts/command.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { OtherConsoles } from '../../parts/stale.tsx'
 import { cluster } from '../../state.ts'
-import { CommandBox } from './command-box.tsx'
 
 export interface MembershipDialogProps<Member = ClusterMember> {
   readonly report: ClusterOverview
@@ -118,7 +118,7 @@ export function RemoveMemberDialog({ report, member, onClose }: MembershipDialog
             'This cluster is from muster init. Run this where you keep its folders, so that it also revokes the certificate. Then copy the folders as it says:'}
         </p>
       )}
-      {spare >= 0 && report.isFromInit && <CommandBox label="Command line" lines={[initRemoveCommand(member)]} />}
+      {spare >= 0 && report.isFromInit && <CommandBox lines={[initRemoveCommand(member)]} />}
     </ConfirmDialog>
   )
 }
@@ -137,17 +137,8 @@ interface ConfirmDialogProps {
   readonly children: ComponentChildren
 }
 
-function ConfirmDialog({
-  title,
-  step,
-  confirmLabel,
-  isDangerous = false,
-  onConfirm,
-  onClose,
-  pendingText,
-  doneText,
-  children,
-}: ConfirmDialogProps) {
+function ConfirmDialog(props: ConfirmDialogProps) {
+  const { title, step, confirmLabel, isDangerous, onConfirm, onClose, pendingText, doneText, children } = props
   const current = step.value
   return (
     <Dialog title={title} onClose={onClose}>

@@ -11,6 +11,7 @@ import { type ClusterOverview, getCluster } from '../../api/cluster.ts'
 import { formatDateTime } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale, lastReport } from '../../parts/stale.tsx'
+import { usePoll } from '../../parts/use-poll.ts'
 import { hasRoleOrRoot, mayAdminister } from '../../permissions.ts'
 import { hrefOf, routeSegments } from '../../state.ts'
 import { AddMemberDialog } from './add-member.tsx'
@@ -23,20 +24,22 @@ import { type MemberAction, MemberTable } from './members.tsx'
 import { RemoveMemberDialog, TransferLeadershipDialog } from './membership-dialogs.tsx'
 import { MetricHistory } from './metric-history.ts'
 import { Recovery } from './recovery.tsx'
-import { usePoll } from './use-poll.ts'
 
 export function ClusterPage() {
   const change = useSignal<MemberAction | undefined>(undefined)
   const history = useMemo(() => new MetricHistory(), [])
-  const { last, problem } = usePoll(async (cluster, signal, stop) => {
+  const {
+    value: report,
+    atMs,
+    problem,
+  } = usePoll(async (cluster, signal, stop) => {
     const report = await getCluster(cluster, history.nextSinceMs, signal)
     if (report === undefined) stop()
     else history.add(report)
     lastReport.value = report
     return report
   })
-  const report = last?.value
-  if (last !== undefined && report === undefined) return <EtcdView />
+  if (atMs !== undefined && report === undefined) return <EtcdView />
   const isMajorityLost = report !== undefined && lostMajorityAdvice(report.leader, report.members) !== undefined
   const setChange = (requested?: MemberAction): void => {
     change.value = requested
@@ -55,7 +58,7 @@ export function ClusterPage() {
       </div>
       {problem !== undefined && (
         <Notice kind="bad">
-          {problem} {last !== undefined && `The data below is from ${formatDateTime(last.atMs)}.`}
+          {problem} {atMs !== undefined && `The data below is from ${formatDateTime(atMs)}.`}
         </Notice>
       )}
       {report === undefined && problem === undefined && <p class="quiet">Loading…</p>}

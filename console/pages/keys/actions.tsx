@@ -1,14 +1,17 @@
 /** The action buttons for the selected key or directory, and the dialogs that they open. */
+
 import { useSignal } from '@preact/signals'
+import { parentOf } from '../../../src/document/node.ts'
 import type { KeyNode } from '../../api/keys.ts'
 import { describeError } from '../../api/messages.ts'
+import { setting } from '../../parts/hooks.ts'
 import { mayWrite, mayWriteBelow } from '../../permissions.ts'
 import { copyText, curlCommand, download } from './copy.ts'
 import { CreateDialog } from './create.tsx'
 import { exportDirectory } from './export-file.ts'
 import { ImportDialog } from './import-dialog.tsx'
 import { MoveDialog } from './move-dialog.tsx'
-import { baseNameOf, parentOf } from './paths.ts'
+import { baseNameOf } from './paths.ts'
 import { RemoveDialog } from './remove.tsx'
 import type { DialogRequest, KeysSession } from './session.ts'
 import { describeCounts } from './subtree.ts'
@@ -19,9 +22,7 @@ const HIDDEN_KEYS_WARNING =
 export function Actions({ session, node }: { readonly session: KeysSession; readonly node: KeyNode }) {
   const statusText = useSignal('')
   const isDirectory = node.dir === true
-  const openDialog = (kind: DialogRequest['kind']) => () => {
-    session.dialog.value = { kind, node }
-  }
+  const openDialog = (kind: DialogRequest['kind']) => setting(session.dialog, { kind, node })
   const runAndReport = (work: () => Promise<string>) => async () => {
     statusText.value = await work().catch(describeError)
   }
@@ -81,12 +82,7 @@ export function ActionDialog({ session }: { readonly session: KeysSession }) {
   const dialog = session.dialog.value
   if (dialog === undefined) return null
   const { kind, node } = dialog
-  const onClose = (): void => {
-    session.dialog.value = undefined
-  }
   const directory = node.dir === true ? node.key : parentOf(node.key)
-  if (kind === 'create') return <CreateDialog session={session} directory={directory} onClose={onClose} />
-  if (kind === 'move') return <MoveDialog session={session} node={node} onClose={onClose} />
-  if (kind === 'remove') return <RemoveDialog session={session} node={node} onClose={onClose} />
-  return <ImportDialog session={session} directory={directory} onClose={onClose} />
+  const Chosen = { create: CreateDialog, move: MoveDialog, remove: RemoveDialog, import: ImportDialog }[kind]
+  return <Chosen session={session} node={node} directory={directory} onClose={setting(session.dialog, undefined)} />
 }

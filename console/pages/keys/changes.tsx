@@ -3,12 +3,14 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import { planRevert, revert } from '../../api/changes.ts'
 import type { KeyEvent } from '../../api/keys.ts'
 import { describeError } from '../../api/messages.ts'
 import { formatDateTime, formatDuration } from '../../format.ts'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
+import { setting, useAbortable } from '../../parts/hooks.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite } from '../../permissions.ts'
@@ -19,7 +21,6 @@ import { EVENTS_MAX, followHistory, type KeyHistory } from './key-history.ts'
 import { isBelow, segmentsOf } from './paths.ts'
 import { RevertDialog } from './revert-dialog.tsx'
 import type { KeysSession } from './session.ts'
-import { isRemoval } from './tree-model.ts'
 
 /** The number of changes shown at first, and added by each click on the button. */
 const PAGE_SIZE = 30
@@ -39,22 +40,17 @@ export function ChangeHistory({ session, path }: { readonly session: KeysSession
   const errorMessage = useSignal('')
   const shownCount = useSignal(PAGE_SIZE)
   const revertIndex = useSignal<number | undefined>(undefined)
-  useEffect(() => {
-    const abortController = new AbortController()
-    followHistory(session, path, abortController.signal, (latest) => {
+  useAbortable((signal) => {
+    followHistory(session, path, signal, (latest) => {
       history.value = latest
     }).catch((error: unknown) => {
-      if (!abortController.signal.aborted) errorMessage.value = describeError(error)
+      if (!signal.aborted) errorMessage.value = describeError(error)
     })
-    return () => abortController.abort()
   }, [])
   if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
   if (history.value === undefined) return <p class="quiet">Loading the history…</p>
   const { events, isTruncated, replayStartIndex } = history.value
   const reverted = revertIndex.value
-  const setRevertIndex = (index: number | undefined) => () => {
-    revertIndex.value = index
-  }
   /** Keys that were changed by a newer event, and directories that a newer event deleted with their contents. */
   const changedLater = new Set<string>()
   const deletedDirectories: string[] = []
@@ -81,7 +77,10 @@ export function ChangeHistory({ session, path }: { readonly session: KeysSession
           return (
             <li key={event.node.modifiedIndex} class={isSameTransaction ? 'goes-on' : undefined}>
               {!isSameTransaction && (
-                <AuthorLine event={event} onRevert={canRevert ? setRevertIndex(event.node.modifiedIndex) : undefined} />
+                <AuthorLine
+                  event={event}
+                  onRevert={canRevert ? setting(revertIndex, event.node.modifiedIndex) : undefined}
+                />
               )}
               <ChangeItem session={session} path={path} event={event} isNewest={isNewest} />
             </li>
@@ -95,16 +94,11 @@ export function ChangeHistory({ session, path }: { readonly session: KeysSession
             changes: await planRevert(session.cluster, reverted),
             commit: () => revert(session.cluster, reverted),
           })}
-          onClose={setRevertIndex(undefined)}
+          onClose={setting(revertIndex, undefined)}
         />
       )}
       {events.length > shownCount.value && (
-        <button
-          type="button"
-          onClick={() => {
-            shownCount.value += PAGE_SIZE
-          }}
-        >
+        <button type="button" onClick={setting(shownCount, shownCount.value + PAGE_SIZE)}>
           Show older changes
         </button>
       )}

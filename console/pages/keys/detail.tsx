@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { formatDateTime } from '../../format.ts'
+import { setting } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite, readablePaths } from '../../permissions.ts'
 import { hrefOf } from '../../state.ts'
@@ -137,9 +138,7 @@ function ViewTabs({ session }: { readonly session: KeysSession }) {
           type="button"
           class="plain"
           aria-pressed={session.activeTab.value === view}
-          onClick={() => {
-            session.activeTab.value = view
-          }}
+          onClick={setting(session.activeTab, view)}
         >
           {title}
         </button>

@@ -2,8 +2,9 @@
  * Shows the diff of two values, by line or by word. Removed text is struck out, added text is highlighted, and long unchanged parts are
  * elided.
  */
+
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { useAbortable } from '../../parts/hooks.ts'
 
 /** Characters shown around a change. */
 const CONTEXT_CHARS = 40
@@ -21,16 +22,11 @@ const ARROW: DiffSegment = ['elided', ' → ']
 export function ValueDiff({ before, after }: { readonly before: string; readonly after: string }) {
   const segments = useSignal<readonly DiffSegment[]>([])
   const isLong = before.length > COMPARED_CHARS_MAX || after.length > COMPARED_CHARS_MAX
-  useEffect(() => {
-    if (isLong) return
-    let isCurrent = true
-    computeSegments(before, after).then((found) => {
-      if (isCurrent) segments.value = found
-    }, console.error)
-    return () => {
-      isCurrent = false
-    }
-  }, [before, after])
+  const compare = async (signal: AbortSignal): Promise<void> => {
+    const found = isLong ? [] : await computeSegments(before, after)
+    if (!signal.aborted) segments.value = found
+  }
+  useAbortable((signal) => compare(signal).catch(console.error), [before, after])
   if (before === after) return <p class="quiet">The value stayed the same.</p>
   if (isLong) {
     return (

@@ -1,8 +1,9 @@
 /** A paginated table of the selected directory's keys and their values. */
+
 import { useSignal } from '@preact/signals'
 import { formatInteger } from '../../format.ts'
-import { hrefOf } from '../../state.ts'
-import { segmentsOf } from './paths.ts'
+import { setting } from '../../parts/hooks.ts'
+import { KeyTable } from '../../parts/key-table.tsx'
 import type { KeysSession } from './session.ts'
 import type { TreeRow } from './tree-model.ts'
 
@@ -19,17 +20,14 @@ export function DirectoryTable({ session }: { readonly session: KeysSession }) {
   const page = Math.min(requestedPage.value, lastPage)
   const from = page * ROWS_MAX
   const shown = children.slice(from, from + ROWS_MAX)
-  const goToPage = (next: number) => () => {
-    requestedPage.value = next
-  }
   return (
     <>
       {lastPage > 0 && (
         <div class="bar">
-          <button type="button" disabled={page === 0} onClick={goToPage(page - 1)}>
+          <button type="button" disabled={page === 0} onClick={setting(requestedPage, page - 1)}>
             Previous
           </button>
-          <button type="button" disabled={page === lastPage} onClick={goToPage(page + 1)}>
+          <button type="button" disabled={page === lastPage} onClick={setting(requestedPage, page + 1)}>
             Next
           </button>
           <span class="quiet" role="status">
@@ -37,42 +35,17 @@ export function DirectoryTable({ session }: { readonly session: KeysSession }) {
           </span>
         </div>
       )}
-      <table class="children" aria-label="Keys in this directory">
-        <thead>
-          <tr>
-            <th scope="col">Key</th>
-            <th scope="col">Value</th>
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((entry) => (
-            <ChildRow key={entry.key} entry={entry} />
-          ))}
-        </tbody>
-      </table>
+      <KeyTable label="Keys in this directory" rows={shown.map(rowOf)} />
     </>
   )
 }
 
-function ChildRow({ entry: { key, name, isDirectory, hasTtl, preview } }: { readonly entry: TreeRow }) {
-  return (
-    <tr>
-      <th scope="row">
-        <div class="clipped">
-          <a href={hrefOf('keys', segmentsOf(key))}>
-            <bdi>{name}</bdi>
-            {isDirectory && '/'}
-          </a>{' '}
-          {hasTtl && <span class="tag">TTL</span>}
-        </div>
-      </th>
-      <td>
-        {preview === '' ? (
-          <span class="quiet">{isDirectory ? 'directory' : 'empty'}</span>
-        ) : (
-          <code class="clipped">{preview}</code>
-        )}
-      </td>
-    </tr>
-  )
+function rowOf({ key, name, isDirectory, hasTtl, preview }: TreeRow) {
+  const value =
+    preview === '' ? (
+      <span class="quiet">{isDirectory ? 'directory' : 'empty'}</span>
+    ) : (
+      <code class="clipped">{preview}</code>
+    )
+  return { key, name: isDirectory ? `${name}/` : name, hasTtl, value }
 }

@@ -1,4 +1,5 @@
 /** Writes and reads the files of `muster export` with the code of that command. It also reads the files of the console of release 1.x. */
+
 import { consoleEntry } from '../../../src/agents/apply/console-entry.ts'
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
 import { ALL_KEYS, type GuestAccess, guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
@@ -8,7 +9,8 @@ import { PathMap, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { decodeText, TextError } from '../../../src/platform/decode-text.ts'
 import { isRecord } from '../../../src/platform/schema.ts'
-import { type ClusterTarget, fetchJson, fetchWithoutPrompt, loginOf } from '../../api/http.ts'
+import { type ClusterTarget, fetchWithoutPrompt, loginOf } from '../../api/http.ts'
+import { isAuthEnabled } from '../../api/login.ts'
 import { pathOf, segmentsOf, validatePath } from './paths.ts'
 import { readSubtree } from './subtree.ts'
 
@@ -34,9 +36,9 @@ export async function exportDirectory(cluster: ClusterTarget, prefix: string) {
 
 /** The file records what guests may read, so that `muster import` does not make protected keys public. */
 async function readGuestAccess(cluster: ClusterTarget): Promise<GuestAccess> {
-  const { enabled } = await fetchJson<{ readonly enabled: boolean }>(cluster, 'v2/auth/enable')
+  const enabled = await isAuthEnabled(cluster)
   if (!enabled || loginOf(cluster) === undefined) return { auth: enabled, guestRead: ALL_KEYS }
-  const { status, text } = await fetchWithoutPrompt(cluster, '/v2/auth/roles/guest', new AbortController().signal)
+  const { status, text } = await fetchWithoutPrompt(cluster, '/v2/auth/roles/guest')
   if (status === 404) return guestAccessOf(true, undefined)
   return status === 200 ? guestAccessOf(true, text) : { auth: true, guestRead: undefined }
 }

@@ -1,24 +1,20 @@
 /** The dialog that imports a file. It shows the paths first, and proposes the directory that the file was exported from. */
+
 import { useSignal } from '@preact/signals'
 import { useRef } from 'preact/hooks'
 import { describeError } from '../../api/messages.ts'
+import { boundTo, VERBATIM } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { type ExportFile, placeNodes, readExportFile } from './export-file.ts'
 import { importFile } from './import.ts'
 import type { Job } from './job.ts'
 import { JobDialog, PathList } from './job-dialog.tsx'
 import { pathOf, segmentsOf, validatePath } from './paths.ts'
-import type { KeysSession } from './session.ts'
+import type { KeyDialogProps } from './session.ts'
 import type { NodeContent } from './single-changes.ts'
 import { leavesOf, plural } from './subtree.ts'
 
-export interface ImportProps {
-  readonly session: KeysSession
-  readonly directory: string
-  readonly onClose: () => void
-}
-
-export function ImportDialog({ session, directory, onClose }: ImportProps) {
+export function ImportDialog({ session, directory, onClose }: KeyDialogProps) {
   const chosen = useSignal<ExportFile | undefined>(undefined)
   const fileError = useSignal('')
   const destination = useSignal(directory)
@@ -61,15 +57,7 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
         <>
           <label>
             Import into
-            <input
-              value={destination.value}
-              required
-              autocomplete="off"
-              spellcheck={false}
-              onInput={({ currentTarget }) => {
-                destination.value = currentTarget.value
-              }}
-            />
+            <input {...boundTo(destination)} required {...VERBATIM} />
           </label>
           <p class="quiet">
             {file.header

@@ -1,11 +1,11 @@
 /** Writes the nodes of a file to the store. Each write is conditional on the version that was just read. */
-import type { ApiTxnChange, ApiTxnCondition } from '../../api/changes.ts'
+import type { TxnChange, TxnCondition } from '../../../src/client/keys/changes.ts'
+import { parentOf } from '../../../src/document/node.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import { V2ErrorCode } from '../../api/messages.ts'
 import { type ExportFile, placeNodes } from './export-file.ts'
 import { inParallel } from './in-parallel.ts'
 import type { Job, Report } from './job.ts'
-import { parentOf } from './paths.ts'
 import { lookUp, type NodeContent, onCodes, putChange, setChange } from './single-changes.ts'
 import { describeCounts, directoriesOf, leavesOf, plural } from './subtree.ts'
 
@@ -46,8 +46,8 @@ async function planImport(cluster: ClusterTarget, job: Job, file: ExportFile, to
   const { nodes } = placeNodes(file, to)
   const parents = new Set(nodes.map(({ key }) => parentOf(key)))
   const missingDirectories = new Set<string>()
-  const conditions: ApiTxnCondition[] = []
-  const changes: ApiTxnChange[] = []
+  const conditions: TxnCondition[] = []
+  const changes: TxnChange[] = []
   const differing: string[] = []
   const blocked: string[] = []
   let same = 0

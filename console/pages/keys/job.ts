@@ -4,8 +4,10 @@
  * An action that goes key by key can end midway. So it says beforehand what that would leave behind, and the user is told so after Stop,
  * after an error, and after a reload.
  */
+
 import { signal } from '@preact/signals'
-import { type ApiTxnChange, type ApiTxnCondition, transact } from '../../api/changes.ts'
+import type { TxnChange, TxnCondition, TxnSet } from '../../../src/client/keys/changes.ts'
+import { transact } from '../../api/changes.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import { codeOf, describeWriteFailure } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
@@ -23,8 +25,8 @@ export interface Report {
 }
 
 export interface Plan {
-  readonly conditions: readonly ApiTxnCondition[]
-  readonly changes: readonly ApiTxnChange[]
+  readonly conditions: readonly TxnCondition[]
+  readonly changes: readonly TxnChange[]
 }
 
 /** Writes that go key by key. */
@@ -110,7 +112,7 @@ export class Job {
   }
 
   /** Calls `write` for each node. A directory is written before its contents, and deleted after them. @param nodes Parents first. */
-  async each<T extends { readonly dir?: boolean }>(
+  async each<T extends Pick<TxnSet, 'dir'>>(
     { verb, ifUnfinished }: Phase,
     nodes: readonly T[],
     write: (node: T) => Promise<void>,

@@ -2,11 +2,11 @@
  * Loads the past changes to a key or below a directory, and then follows new ones. It uses muster's history endpoint, or replays a v2 watch
  * on other servers.
  */
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import { isUnsupported, readHistory } from '../../api/changes.ts'
 import { type KeyEvent, replayHistory } from '../../api/keys.ts'
 import { isBelow } from './paths.ts'
 import type { KeysSession } from './session.ts'
-import { isRemoval } from './tree-model.ts'
 
 /** Only this many of the newest changes are kept. */
 export const EVENTS_MAX = 1000

@@ -1,20 +1,15 @@
 /** The dialog that moves a key or directory. */
+
 import { useRef } from 'preact/hooks'
-import type { KeyNode } from '../../api/keys.ts'
+import { VERBATIM } from '../../parts/hooks.ts'
 import { hrefOf } from '../../state.ts'
 import type { Job } from './job.ts'
 import { JobDialog } from './job-dialog.tsx'
 import { move } from './move.ts'
 import { isBelow, pathOf, segmentsOf, validatePath } from './paths.ts'
-import type { KeysSession } from './session.ts'
+import type { KeyDialogProps } from './session.ts'
 
-export interface MoveProps {
-  readonly session: KeysSession
-  readonly node: KeyNode
-  readonly onClose: () => void
-}
-
-export function MoveDialog({ session, node, onClose }: MoveProps) {
+export function MoveDialog({ session, node, onClose }: KeyDialogProps) {
   const field = useRef<HTMLInputElement>(null)
   const work = async (job: Job) => {
     const to = pathOf(segmentsOf(field.current?.value ?? ''))
@@ -30,7 +25,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
     <JobDialog title={title} onClose={onClose} work={work} button={{ children: 'Move' }}>
       <label>
         New path
-        <input ref={field} defaultValue={node.key} required autofocus autocomplete="off" spellcheck={false} />
+        <input ref={field} defaultValue={node.key} required autofocus {...VERBATIM} />
       </label>
       <p class="quiet">
         The move is one transaction. On etcd, or for a large or busy directory, keys are copied and then deleted.

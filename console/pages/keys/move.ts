@@ -4,7 +4,7 @@
  * Otherwise it uses an order that cannot lose data: copy everything, verify the copies, and then delete only the keys that have not changed
  * in the meantime.
  */
-import type { ApiTxnChange } from '../../api/changes.ts'
+import type { TxnChange } from '../../../src/client/keys/changes.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import { getKey, type KeyNode } from '../../api/keys.ts'
 import { V2ErrorCode } from '../../api/messages.ts'
@@ -26,7 +26,7 @@ export async function move(cluster: ClusterTarget, job: Job, source: KeyNode, to
     const top = listing?.top ?? (await getKey(cluster, from, {}, job.signal)).node
     const all = [top, ...(listing?.nodes ?? [])]
     // Delete recursively only if hidden keys were listed. Otherwise keys that this user cannot see would be lost.
-    const deletes: readonly ApiTxnChange[] = listing?.includesHiddenKeys
+    const deletes: readonly TxnChange[] = listing?.includesHiddenKeys
       ? [{ action: 'delete', key: from, recursive: true }]
       : all.toReversed().map(({ key, dir }) => ({ action: 'delete', key, dir: dir === true }))
     const condition = listing ? { unchangedSince: listing.index } : { prevIndex: top.modifiedIndex }

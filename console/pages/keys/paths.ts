@@ -16,14 +16,6 @@ export function baseNameOf(path: string): string {
   return path === '/' ? path : path.slice(path.lastIndexOf('/') + 1)
 }
 
-export function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/')) || '/'
-}
-
-export function childOf(directory: string, name: string): string {
-  return directory === '/' ? `/${name}` : `${directory}/${name}`
-}
-
 /** Whether a path is strictly below a directory, comparing whole segments. */
 export function isBelow(directory: string, path: string): boolean {
   return path !== directory && path.startsWith(directory === '/' ? directory : `${directory}/`)

@@ -4,17 +4,17 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
-import type { KeyNode } from '../../api/keys.ts'
+import { parentOf } from '../../../src/document/node.ts'
 import { describeError } from '../../api/messages.ts'
+import { boundTo, useAbortable, VERBATIM } from '../../parts/hooks.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 import type { Job } from './job.ts'
 import { JobDialog } from './job-dialog.tsx'
-import { baseNameOf, parentOf, segmentsOf } from './paths.ts'
+import { baseNameOf, segmentsOf } from './paths.ts'
 import { removeDirectory } from './remove-directory.ts'
-import type { KeysSession } from './session.ts'
+import type { KeyDialogProps, KeysSession } from './session.ts'
 import { deleteShown } from './single-changes.ts'
 import { describeCounts, readSubtree, type SubtreeListing } from './subtree.ts'
 
@@ -22,17 +22,11 @@ const DELETE_BUTTON = { class: 'danger', children: 'Delete' }
 /** How much of a changed value the dialog shows. */
 const EXCERPT_CHARS = 1000
 
-export interface RemoveProps {
-  readonly session: KeysSession
-  readonly node: KeyNode
-  readonly onClose: () => void
-}
-
-export function RemoveDialog(props: RemoveProps) {
+export function RemoveDialog(props: KeyDialogProps) {
   return props.node.dir === true ? <RemoveDirectory {...props} /> : <RemoveKey {...props} />
 }
 
-function RemoveKey({ session, node, onClose }: RemoveProps) {
+function RemoveKey({ session, node, onClose }: KeyDialogProps) {
   /** The version of the key that was last shown to the user. */
   const shown = useSignal(node)
   const work = async (): Promise<undefined> => {
@@ -54,19 +48,17 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
   )
 }
 
-function RemoveDirectory({ session, node, onClose }: RemoveProps) {
+function RemoveDirectory({ session, node, onClose }: KeyDialogProps) {
   const subtree = useSignal<SubtreeListing | undefined>(undefined)
   const errorMessage = useSignal('')
   const typedName = useSignal('')
   const show = (listing: SubtreeListing): void => {
     subtree.value = listing
   }
-  useEffect(() => {
-    const abortController = new AbortController()
-    readSubtree(session.cluster, node.key, abortController.signal).then(show, (error: unknown) => {
-      if (!abortController.signal.aborted) errorMessage.value = describeError(error)
+  useAbortable((signal) => {
+    readSubtree(session.cluster, node.key, signal).then(show, (error: unknown) => {
+      if (!signal.aborted) errorMessage.value = describeError(error)
     })
-    return () => abortController.abort()
   }, [])
   const name = baseNameOf(node.key)
   // An input field cannot contain line breaks, but a name can.
@@ -85,14 +77,7 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
       <label>
         To confirm, type its name:
         <code class="path">{name}</code>
-        <input
-          autofocus
-          autocomplete="off"
-          spellcheck={false}
-          onInput={({ currentTarget }) => {
-            typedName.value = currentTarget.value
-          }}
-        />
+        <input autofocus {...VERBATIM} {...boundTo(typedName)} />
       </label>
       {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
     </JobDialog>

@@ -3,11 +3,12 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect, useMemo } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
 import { pause } from '../../../src/platform/backoff.ts'
 import type { ClusterTarget } from '../../api/http.ts'
 import type { KeyNode } from '../../api/keys.ts'
 import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
+import { useAbortable } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { VirtualList } from '../../parts/virtual-list.tsx'
 import { readablePaths } from '../../permissions.ts'
@@ -15,8 +16,8 @@ import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
 import { isBelow, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
+import { findKey } from './single-changes.ts'
 import { plural, readSubtree } from './subtree.ts'
-import { findKey } from './write.ts'
 
 /** The maximum number of matches shown. Beyond this, the user needs a narrower query. */
 const MATCHES_MAX = 10_000
@@ -48,19 +49,19 @@ export interface SearchProps {
 export function Search({ session, directory, query, onOpen }: SearchProps) {
   const listing = useSignal<Listing | undefined>(undefined)
   const errorMessage = useSignal('')
-  useEffect(() => {
-    const abortController = new AbortController()
-    const { signal } = abortController
-    pause(listing.value === undefined ? 0 : TYPING_PAUSE_MS, signal)
-      .then(async () => {
-        listing.value = await readPermitted(session.cluster, directory, signal)
-        errorMessage.value = ''
-      })
-      .catch((error: unknown) => {
-        if (!signal.aborted) errorMessage.value = describeError(error)
-      })
-    return () => abortController.abort()
-  }, [query, session.gapCount.value])
+  useAbortable(
+    (signal) => {
+      pause(listing.value === undefined ? 0 : TYPING_PAUSE_MS, signal)
+        .then(async () => {
+          listing.value = await readPermitted(session.cluster, directory, signal)
+          errorMessage.value = ''
+        })
+        .catch((error: unknown) => {
+          if (!signal.aborted) errorMessage.value = describeError(error)
+        })
+    },
+    [query, session.gapCount.value],
+  )
   const matches = useMemo(() => findMatches(listing.value?.nodes ?? [], query, directory), [listing.value, query])
   if (errorMessage.value !== '') return <Notice kind="bad">{errorMessage.value}</Notice>
   if (listing.value === undefined) return <p class="quiet">Reading the keys below {directory}…</p>

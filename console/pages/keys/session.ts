@@ -4,7 +4,9 @@
  * The session orders listings and events so that no change is lost. It also chooses the top of the tree for users who may not read
  * everything. Hidden keys are those whose name begins with `_`. The tree's data structure is in tree-model.ts.
  */
+
 import { signal } from '@preact/signals'
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
 import { followKeys, getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
@@ -12,7 +14,7 @@ import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../ap
 import { pollWhileVisible } from '../../api/polling.ts'
 import { baseNameOf, isBelow, isHidden, pathOf, segmentsOf } from './paths.ts'
 import { readExport } from './subtree.ts'
-import { isRemoval, TreeModel, type TreeRow } from './tree-model.ts'
+import { TreeModel, type TreeRow } from './tree-model.ts'
 
 /** The key or directory that the URL selects, and its loading state. */
 export type SelectedKey =
@@ -25,6 +27,14 @@ export type SelectedKey =
 export interface DialogRequest {
   readonly kind: 'create' | 'move' | 'remove' | 'import'
   readonly node: KeyNode
+}
+
+export interface KeyDialogProps {
+  readonly session: KeysSession
+  readonly node: KeyNode
+  /** The node, if it is a directory, and otherwise its parent. */
+  readonly directory: string
+  readonly onClose: () => void
 }
 
 /**

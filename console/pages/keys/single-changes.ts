@@ -1,12 +1,16 @@
-/** The requests for one node that a move, an import and a delete share. */
-import type { ApiTxnChange } from '../../api/changes.ts'
+/** The requests for one node that a save, a move, an import and a delete share. Writes have a condition, so that no concurrent change is lost. */
+
+import type { TxnChange, TxnSet } from '../../../src/client/keys/changes.ts'
 import type { ClusterTarget } from '../../api/http.ts'
+import { HttpApiError } from '../../api/http.ts'
 import { deleteKey, getKey, type KeyNode, putKey } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 
 /** How often a delete is tried while the key's owner renews it. */
 const DELETE_ATTEMPTS_MAX = 5
-const { notFound, notADirectory, notAFile, notEmpty, compareFailed } = V2ErrorCode
+/** A read before a write must end even if the member hangs, or the write's button would stay disabled. */
+const READ_MS_MAX = 30_000
+const { exists, notFound, notADirectory, notAFile, notEmpty, compareFailed } = V2ErrorCode
 
 export type NodeContent = Pick<KeyNode, 'key' | 'dir' | 'value'> & { readonly ttl?: number | undefined }
 
@@ -30,7 +34,30 @@ export function lookUp(cluster: ClusterTarget, node: NodeContent, signal?: Abort
     .catch(onCodes([notADirectory], 'blocked'))
 }
 
-export function setChange({ key, dir, value = '', ttl }: NodeContent): ApiTxnChange {
+/** The current node, or undefined if there is none. */
+export async function findKey(cluster: ClusterTarget, key: string): Promise<KeyNode | undefined> {
+  const deadline = AbortSignal.timeout(READ_MS_MAX)
+  const found = await lookUp(cluster, { key }, deadline).catch((error: unknown) => {
+    throw deadline.aborted ? new HttpApiError(0, 'The server does not answer.') : error
+  })
+  return typeof found === 'string' ? undefined : found
+}
+
+/** Returns false, with nothing written, if another client has changed the key since `base` was read. */
+export function writeValue(
+  cluster: ClusterTarget,
+  key: string,
+  base: KeyNode | undefined,
+  form: Record<string, string>,
+) {
+  const condition = base === undefined ? { prevExist: 'false' } : { prevIndex: `${base.modifiedIndex}` }
+  return putKey(cluster, key, { ...form, ...condition }).then(
+    () => true,
+    onCodes([compareFailed, exists, notFound], false),
+  )
+}
+
+export function setChange({ key, dir, value = '', ttl }: NodeContent): TxnSet {
   return {
     action: 'set',
     key,
@@ -40,7 +67,7 @@ export function setChange({ key, dir, value = '', ttl }: NodeContent): ApiTxnCha
 }
 
 /** Makes a change of a transaction with the v2 API, whose fields have the same names. */
-export async function putChange(cluster: ClusterTarget, { action, key, ...fields }: ApiTxnChange): Promise<KeyNode> {
+export async function putChange(cluster: ClusterTarget, { action, key, ...fields }: TxnChange): Promise<KeyNode> {
   const form = Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]))
   return (await putKey(cluster, requestPathOf({ key, dir: fields.dir === true }), Object.fromEntries(form))).node
 }

@@ -3,9 +3,10 @@
  * includes hidden keys (those whose name begins with `_`) where possible.
  */
 
+import type { TxnSet } from '../../../src/client/keys/changes.ts'
 import { parentOf } from '../../../src/document/node.ts'
 import { decodeShape, hiddenPaths, shapeKey } from '../../../src/document/shape.ts'
-import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError, loginOf } from '../../api/http.ts'
+import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError } from '../../api/http.ts'
 import { type KeyNode, keyPath } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
@@ -36,8 +37,7 @@ export interface SubtreeListing {
 export async function readSubtree(cluster: ClusterTarget, path: string, signal?: AbortSignal): Promise<SubtreeListing> {
   try {
     // Do not prompt a guest to log in. The keys that guests may read are enough.
-    const login = loginOf(cluster) ?? ''
-    const response = await fetchApi(cluster, exportPath(path), { signal, login })
+    const response = await fetchApi(cluster, exportPath(path), { signal, isOptional: true })
     return { ...(await readListing(response, path)), includesHiddenKeys: true }
   } catch (error) {
     if (!(error instanceof HttpApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0)
@@ -99,16 +99,16 @@ function exportPath(path: string): string {
   return `muster/v1/export?${new URLSearchParams({ path })}`
 }
 
-export function directoriesOf<T extends { readonly dir?: boolean }>(nodes: readonly T[]): readonly T[] {
+export function directoriesOf<T extends Pick<TxnSet, 'dir'>>(nodes: readonly T[]): readonly T[] {
   return nodes.filter(({ dir }) => dir === true)
 }
 
-export function leavesOf<T extends { readonly dir?: boolean }>(nodes: readonly T[]): readonly T[] {
+export function leavesOf<T extends Pick<TxnSet, 'dir'>>(nodes: readonly T[]): readonly T[] {
   return nodes.filter(({ dir }) => dir !== true)
 }
 
 /** Formats counts such as `3 keys and 1 directory`, followed by the number of hidden nodes if there are any. */
-export function describeCounts(nodes: readonly Pick<KeyNode, 'key' | 'dir'>[]): string {
+export function describeCounts(nodes: readonly Pick<TxnSet, 'key' | 'dir'>[]): string {
   const leaves = leavesOf(nodes)
   const hidden = nodes.filter(({ key }) => isHidden(key)).length
   const directories = nodes.length - leaves.length

@@ -3,9 +3,11 @@
  * and tree.tsx renders it.
  */
 
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
+import { joinKey, parentOf } from '../../../src/document/node.ts'
 import type { KeyEvent, KeyNode } from '../../api/keys.ts'
 import { looksSecret, MASK } from '../../secrets.ts'
-import { baseNameOf, childOf, isBelow, parentOf, pathOf, segmentsOf } from './paths.ts'
+import { baseNameOf, isBelow, pathOf, segmentsOf } from './paths.ts'
 
 /** A row of the tree. */
 export interface TreeRow {
@@ -27,13 +29,6 @@ interface ExpandedDirectory {
 
 /** Characters of a value that are kept for its row. */
 const PREVIEW_CHARS_MAX = 200
-
-const REMOVAL_ACTIONS = new Set(['delete', 'expire', 'compareAndDelete'])
-
-/** Whether an event removed its key. */
-export function isRemoval({ action }: KeyEvent): boolean {
-  return REMOVAL_ACTIONS.has(action)
-}
 
 export class TreeModel {
   readonly top: string
@@ -101,7 +96,7 @@ export class TreeModel {
         if (existing !== undefined) listing.entries.splice(position, 1)
         this.collapse(key)
       } else if (isLast || existing === undefined) {
-        const node = isLast ? event.node : { key: childOf(directory, name), dir: true }
+        const node = isLast ? event.node : { key: joinKey(directory, name), dir: true }
         const entry = toTreeRow(node, at - this.#topDepth + 1)
         listing.entries.splice(position, existing === undefined ? 0 : 1, entry)
       }

@@ -1,9 +1,11 @@
 /** Renders the key tree and handles mouse and keyboard navigation. */
+
 import { useSignal } from '@preact/signals'
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
+import { parentOf } from '../../../src/document/node.ts'
 import { VirtualList } from '../../parts/virtual-list.tsx'
 import { hrefOf } from '../../state.ts'
-import { isHidden, parentOf, segmentsOf } from './paths.ts'
+import { isHidden, segmentsOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import type { TreeRow } from './tree-model.ts'
 

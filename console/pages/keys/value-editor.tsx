@@ -15,9 +15,9 @@ import { conflictOf, draftOf, setDraft, type ValueDraft } from './drafts.ts'
 import { guessFormat, indentJson } from './formats.ts'
 import { baseNameOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
+import { findKey, writeValue } from './single-changes.ts'
 import { TtlFields, ttlOf } from './ttl.tsx'
 import { FormatSelect, useSyntaxError } from './value.tsx'
-import { findKey, writeValue } from './write.ts'
 
 /** The delay between the last key press and the syntax check. */
 const SYNTAX_CHECK_DELAY_MS = 300
@@ -51,7 +51,7 @@ export function ValueEditor({ session, draft }: { readonly session: KeysSession;
           errorMessage.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
         return
       }
-      if (await writeValue(cluster, path, stored?.modifiedIndex, { value: saved.text, ...ttlOf(saved.ttl, stored) }))
+      if (await writeValue(cluster, path, stored, { value: saved.text, ...ttlOf(saved.ttl, stored) }))
         return setDraft(cluster, path, undefined)
     }
     errorMessage.value = 'Nothing was written: another client keeps writing this key. Try again, or stop that client.'

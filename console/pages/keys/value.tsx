@@ -1,9 +1,10 @@
 /** The read-only view of a key's value. Editing is in value-editor.tsx. */
 
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { pause } from '../../../src/platform/backoff.ts'
 import type { KeyNode } from '../../api/keys.ts'
 import { formatBytes } from '../../format.ts'
+import { useAbortable } from '../../parts/hooks.ts'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite } from '../../permissions.ts'
@@ -96,19 +97,13 @@ export function ValueViewer({ session, node }: ValueViewerProps) {
 /** The text's syntax error, or an empty string. @param delayMs How long the text must stay the same before it is checked. */
 export function useSyntaxError(text: string, format: ValueFormat, delayMs: number): string {
   const syntaxError = useSignal('')
-  useEffect(() => {
-    // A later check may start while this one is loading its parser.
-    let isCurrent = true
-    const timer = setTimeout(() => {
-      findSyntaxError(text, format).then((found) => {
-        if (isCurrent) syntaxError.value = found
-      }, console.error)
-    }, delayMs)
-    return () => {
-      isCurrent = false
-      clearTimeout(timer)
-    }
-  }, [text, format])
+  const check = async (signal: AbortSignal): Promise<void> => {
+    await pause(delayMs, signal)
+    const found = signal.aborted ? '' : await findSyntaxError(text, format)
+    // A later check may have started while this one was loading its parser.
+    if (!signal.aborted) syntaxError.value = found
+  }
+  useAbortable((signal) => check(signal).catch(console.error), [text, format])
   return syntaxError.value
 }
 

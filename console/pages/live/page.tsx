@@ -2,12 +2,14 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { DirectoryField } from '../../parts/directory-field.tsx'
+import { boundTo, setting, toggled } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
 import { useWatchStatus } from '../../parts/stale.tsx'
 import { multiColumnRowHeight, VirtualList } from '../../parts/virtual-list.tsx'
 import { readablePaths } from '../../permissions.ts'
-import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
+import { cluster, loginVersion, routeSegments } from '../../state.ts'
 import { EventDetail } from './detail.tsx'
 import { KIND_DESCRIPTIONS, kindOf, type LiveEventKind } from './event-kind.ts'
 import { ENTRIES_MAX, type EventEntry, type LiveEntry } from './log.ts'
@@ -73,14 +75,14 @@ function EventList({ path }: { readonly path: string }) {
         </button>
       </div>
       <div class="bar">
-        <DirectoryField path={path} />
+        <DirectoryField
+          path={path}
+          class="grows"
+          title="Press Enter to open it. Keys that begin with _ are hidden unless you open their own path."
+        />
         <label class="grows">
           Filter by key
-          <input
-            type="search"
-            value={keyFilter.value}
-            onInput={({ currentTarget }) => (keyFilter.value = currentTarget.value)}
-          />
+          <input type="search" {...boundTo(keyFilter)} />
         </label>
         <fieldset class="kinds" aria-label="Event types">
           {(Object.keys(KIND_DESCRIPTIONS) as LiveEventKind[]).map((kind) => (
@@ -88,7 +90,7 @@ function EventList({ path }: { readonly path: string }) {
               <input
                 type="checkbox"
                 checked={!hiddenKinds.value.has(kind)}
-                onChange={() => (hiddenKinds.value = toggleKind(hiddenKinds.value, kind))}
+                onChange={() => (hiddenKinds.value = toggled(hiddenKinds.value, kind))}
               />
               {kind}
             </label>
@@ -131,37 +133,11 @@ function EventList({ path }: { readonly path: string }) {
           )}
         </div>
         {selected.value !== undefined && (
-          <EventDetail
-            key={selected.value.id}
-            {...selected.value}
-            onClose={() => {
-              selected.value = undefined
-            }}
-          />
+          <EventDetail key={selected.value.id} {...selected.value} onClose={setting(selected, undefined)} />
         )}
       </div>
       <StreamStats stream={stream} />
     </>
-  )
-}
-
-function DirectoryField({ path }: { readonly path: string }) {
-  const open = (event: SubmitEvent): void => {
-    event.preventDefault()
-    const input = new FormData(event.currentTarget as HTMLFormElement).get('directory')
-    const names = String(input).split('/')
-    location.hash = hrefOf(
-      'live',
-      names.filter((name) => name !== ''),
-    )
-  }
-  return (
-    <form class="grows" onSubmit={open}>
-      <label title="Press Enter to open it. Keys that begin with _ are hidden unless you open their own path.">
-        Directory
-        <input name="directory" defaultValue={path} />
-      </label>
-    </form>
   )
 }
 
@@ -191,12 +167,6 @@ function filterEntries(
   const matches = (entry: LiveEntry): boolean =>
     !('event' in entry) || (entry.event.node.key.includes(keyFilter) && !hiddenKinds.has(kindOf(entry.event)))
   return (keyFilter === '' && hiddenKinds.size === 0 ? entries : entries.filter(matches)).toReversed()
-}
-
-function toggleKind(kinds: ReadonlySet<LiveEventKind>, kind: LiveEventKind): ReadonlySet<LiveEventKind> {
-  const toggled = new Set(kinds)
-  if (!toggled.delete(kind)) toggled.add(kind)
-  return toggled
 }
 
 function emptyText({ historyRange, log, errorMessage }: LiveStream): string {

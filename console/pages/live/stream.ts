@@ -3,12 +3,13 @@
  *
  * It tracks the next index across pauses, and adds events to the log (`log.ts`) once per animation frame.
  */
+
 import { signal } from '@preact/signals'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
-import { followKeys, type KeyEvent } from '../../api/keys.ts'
-import { isPermissionDenied } from '../../api/messages.ts'
+import { followKeys, type HistoryRange, type KeyEvent, readHistoryRange } from '../../api/keys.ts'
+import { describeUnreadable } from '../../api/messages.ts'
+import { retryUntilReachable } from '../../api/polling.ts'
 import { timeOf } from './event-kind.ts'
-import { fetchHistoryRange, type HistoryRange } from './history.ts'
 import { ENTRIES_MAX, EventLog, type LiveEntry } from './log.ts'
 
 /** Why the stream is paused: the user pressed Pause (`manual`), scrolled down (`reading`), or the list is full of past events (`full`). */
@@ -92,9 +93,7 @@ export class LiveStream {
     this.#follow(signal).catch((error: unknown) => {
       if (signal.aborted) return
       if (!(error instanceof HttpApiError)) throw error
-      this.errorMessage.value = isPermissionDenied(error)
-        ? `Permission denied for ${this.#path}. Log in as a user who can read it, or choose another directory.`
-        : `${this.#path} cannot be read: ${error.message}. Choose another directory.`
+      this.errorMessage.value = describeUnreadable(this.#path, error)
     })
   }
 
@@ -102,7 +101,8 @@ export class LiveStream {
     const onConnection = (isConnected: boolean): void => {
       this.isConnected.value = isConnected
     }
-    const range = await fetchHistoryRange(this.#cluster, this.#path, signal, () => onConnection(false))
+    const read = () => readHistoryRange(this.#cluster, this.#path, signal)
+    const range = await retryUntilReachable(read, signal, () => onConnection(false))
     signal.throwIfAborted()
     const { oldest, index, clusterId } = range
     if (clusterId !== (this.historyRange.value ?? range).clusterId) this.#markReplaced()

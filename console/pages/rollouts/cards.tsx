@@ -2,17 +2,20 @@
  * The cards of some rollouts, worst first. It reads the history for all that have stopped in one loop, because a member runs only a few
  * searches at a time.
  */
+
 import { useSignal } from '@preact/signals'
 import { useEffect, useState } from 'preact/hooks'
 import { TIMEOUT_MS } from '../../../src/attention/api-reader.ts'
 import { type Rollout, readSinceGood, type SinceGood } from '../../../src/attention/since-good.ts'
+import { readerOf } from '../../api/http.ts'
 import { describeError } from '../../api/messages.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
+import { useAbortable } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, loginVersion } from '../../state.ts'
 import { RevertDialog } from '../keys/revert-dialog.tsx'
 import { CONDITION_TONES, conditionOf, type Difference, GroupCard } from './group.tsx'
-import { planTakeBack, readerOf } from './take-back.ts'
+import { planTakeBack } from './take-back.ts'
 
 /** A search costs the member more than a listing. A new version is looked up at once, so this mostly repeats a read that has failed. */
 const pauseMs = (tookMs: number): number => Math.max(10_000, 20 * tookMs)
@@ -26,26 +29,26 @@ export function RolloutCards({ rollouts }: { readonly rollouts: readonly Rollout
   const [openScopeId, setOpenScopeId] = useState('')
   const currentCluster = cluster.value
   const refused = rollouts.filter((rollout) => rollout.refused !== undefined)
-  useEffect(() => {
-    const abortController = new AbortController()
-    const { signal } = abortController
-    const poll = async (): Promise<void> => {
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
-      const found = [...(await readSinceGood(readerOf(currentCluster, deadline), refused))]
-      if (signal.aborted) return
-      sinceGoodById.value = new Map(found.map(([rollout, sinceGood]) => [idOf(rollout), sinceGood]))
-      const differences = new Map<string, Difference>()
-      for (const [rollout, { revert }] of found.slice(0, DIFFERENCES_MAX)) {
-        if (rollout.refused === undefined || revert === undefined) continue
-        const difference = await planTakeBack(currentCluster, rollout.refused, setReport).catch(describeError)
+  useAbortable(
+    (signal) => {
+      const poll = async (): Promise<void> => {
+        const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
+        const found = [...(await readSinceGood(readerOf(currentCluster, deadline), refused))]
         if (signal.aborted) return
-        differences.set(idOf(rollout), difference)
+        sinceGoodById.value = new Map(found.map(([rollout, sinceGood]) => [idOf(rollout), sinceGood]))
+        const differences = new Map<string, Difference>()
+        for (const [rollout, { revert }] of found.slice(0, DIFFERENCES_MAX)) {
+          if (rollout.refused === undefined || revert === undefined) continue
+          const difference = await planTakeBack(currentCluster, rollout.refused, setReport).catch(describeError)
+          if (signal.aborted) return
+          differences.set(idOf(rollout), difference)
+        }
+        differenceById.value = differences
       }
-      differenceById.value = differences
-    }
-    if (refused.length > 0) void pollWhileVisible(signal, poll, pauseMs)
-    return () => abortController.abort()
-  }, [currentCluster, loginVersion.value, refused.map(idOf).join(), report])
+      if (refused.length > 0) void pollWhileVisible(signal, poll, pauseMs)
+    },
+    [currentCluster, loginVersion.value, refused.map(idOf).join(), report],
+  )
   // The dialog closes if somebody else ends the stop, because the last good version may then be a newer one.
   const { status, refused: scope } = refused.find((rollout) => scopeIdOf(rollout) === openScopeId) ?? {}
   useEffect(() => (scope === undefined ? setOpenScopeId('') : undefined), [scope === undefined])

@@ -4,17 +4,15 @@
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
 import { type Rollout, rolloutsOf } from '../../../src/attention/since-good.ts'
 import { cohortsInListing, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
-import { HttpApiError } from '../../api/http.ts'
-import { getKey } from '../../api/keys.ts'
-import { describeError } from '../../api/messages.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
+import { boundTo } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
+import { useSubtree } from '../../parts/use-poll.ts'
 import { readableGroups } from '../../permissions.ts'
-import { cluster, hrefOf, loginVersion, routeSegments } from '../../state.ts'
+import { hrefOf, routeSegments } from '../../state.ts'
 import { RolloutCards } from './cards.tsx'
 import { conditionOf } from './group.tsx'
 
@@ -26,65 +24,32 @@ export function RolloutsPage() {
 /** @param group Empty for all groups. */
 function RolloutList({ group }: { readonly group: string }) {
   const query = useSignal('')
-  const rollouts = useSignal<readonly Rollout[] | undefined>(undefined)
-  const errorMessage = useSignal('')
-  const currentCluster = cluster.value
-  const directory = group === '' ? `${ROLLOUTS_DIR}/` : `${ROLLOUTS_DIR}/${group}/`
-  useEffect(() => {
-    const abortController = new AbortController()
-    void pollWhileVisible(abortController.signal, async () => {
-      try {
-        const { node } = await getKey(
-          currentCluster,
-          directory,
-          { recursive: 'true', sorted: 'true' },
-          abortController.signal,
-        )
-        rollouts.value = rolloutsOf(cohortsInListing(node))
-        errorMessage.value = ''
-      } catch (error) {
-        if (abortController.signal.aborted) return
-        const status = error instanceof HttpApiError ? error.status : 0
-        if (status === 404) rollouts.value = []
-        errorMessage.value =
-          status === 404
-            ? ''
-            : status === 401
-              ? `This page needs the right to read ${directory}*.`
-              : describeError(error)
-        // Stop polling, because each further request would prompt for a login again.
-        if (status === 401) abortController.abort()
-      }
-    })
-    return () => abortController.abort()
-  }, [currentCluster, directory, loginVersion.value])
-  const all = rollouts.value ?? []
+  const {
+    value: node,
+    problem,
+    isDenied,
+  } = useSubtree(group === '' ? `${ROLLOUTS_DIR}/` : `${ROLLOUTS_DIR}/${group}/`, false)
+  const all = useMemo(() => rolloutsOf(cohortsInListing(node ?? {})), [node])
+  const isEmpty = node !== undefined && all.length === 0
   const shown = all.filter((rollout) => matches(rollout, query.value))
   return (
     <>
       <h1>Rollouts</h1>
       <label>
         Search
-        <input
-          type="search"
-          placeholder="Group, path, copy, state or reason"
-          value={query.value}
-          onInput={({ currentTarget }) => {
-            query.value = currentTarget.value
-          }}
-        />
+        <input type="search" placeholder="Group, path, copy, state or reason" {...boundTo(query)} />
       </label>
       <ReadablePaths page="rollouts" paths={readableGroups.value} />
-      {errorMessage.value !== '' && (group !== '' || readableGroups.value.length === 0) && (
-        <Notice kind="bad">{errorMessage.value}</Notice>
+      {problem !== undefined && (!isDenied || group !== '' || readableGroups.value.length === 0) && (
+        <Notice kind="bad">{problem}</Notice>
       )}
-      {rollouts.value?.length === 0 && group !== '' && (
+      {isEmpty && group !== '' && (
         <Notice kind="warn">
           No copy runs in the group <bdi>{group}</bdi>. Check the name, or{' '}
           <a href={hrefOf('rollouts')}>see all groups</a>.
         </Notice>
       )}
-      {rollouts.value?.length === 0 && group === '' && (
+      {isEmpty && group === '' && (
         <section class="card rollout">
           <p>No copy runs in a group. Copies that do take each change in turns, and a bad change stops at the first.</p>
           <code>muster env /app --group web -- ./web</code>

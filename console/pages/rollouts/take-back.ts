@@ -1,19 +1,16 @@
 /** Runs the code of `muster revert PATH --to INDEX` over the console's requests, to take a stopped rollout back. */
-import { ApiReader, TIMEOUT_MS } from '../../../src/attention/api-reader.ts'
+
+import { TIMEOUT_MS } from '../../../src/attention/api-reader.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { type Committed, type Txn, TxnError } from '../../../src/client/keys/changes.ts'
 import { commitRevertTo, planRevertTo, type RevertScope } from '../../../src/client/keys/revert-to.ts'
-import { type ClusterTarget, fetchApi, fetchJson, fetchWithoutPrompt, HttpApiError, loginOf } from '../../api/http.ts'
+import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf, readerOf } from '../../api/http.ts'
 import { keyPath } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 import type { RevertPlan } from '../keys/revert-dialog.tsx'
 
 /** The codes of a condition that has failed: the key has another index, is gone, or exists. */
 const CONFLICT_CODES: readonly number[] = [V2ErrorCode.compareFailed, V2ErrorCode.notFound, V2ErrorCode.exists]
-
-export function readerOf(cluster: ClusterTarget, signal: AbortSignal): ApiReader {
-  return new ApiReader((target) => fetchWithoutPrompt(cluster, target, signal), signal, Date.now())
-}
 
 /** Never prompts a guest to log in, because cards call it by themselves. @param onDone Gets the report of a commit. */
 export async function planTakeBack(
@@ -50,8 +47,8 @@ export async function planTakeBack(
 async function list(cluster: ClusterTarget, path: string, signal: AbortSignal) {
   const target = keyPath(path, { recursive: 'true', quorum: 'true' })
   try {
-    const response = await fetchApi(cluster, target, { signal, login: loginOf(cluster) ?? '' })
-    return { node: (await response.json()).node, index: Number(response.headers.get('X-Etcd-Index')) }
+    const response = await fetchApi(cluster, target, { signal, isOptional: true })
+    return { node: (await response.json()).node, index: positionOf(response).index }
   } catch (error) {
     const isMissing = codeOf(error) === V2ErrorCode.notFound || codeOf(error) === V2ErrorCode.notADirectory
     throw isMissing && error instanceof HttpApiError ? asClientError(error) : error

@@ -1,5 +1,6 @@
 /** The detail panel of a service instance, with the fields of its record and the drain controls. */
 
+import type { ComponentChildren } from 'preact'
 import { formatDateTime, formatDuration, formatInteger } from '../../format.ts'
 import { hrefOf } from '../../state.ts'
 import { segmentsOf } from '../keys/paths.ts'
@@ -19,71 +20,15 @@ export interface InstanceDetailProps {
 
 export function InstanceDetail({ sync, selected, current, onClose }: InstanceDetailProps) {
   const instance = current ?? selected
-  const { name, id, address, status, since, tags, attrs, weight, priority, proto, ttl, agent, text } = instance
+  const { name, id, address, status } = instance
   const service = segmentsOf(`${sync.directory}/${name}`)
   return (
     <SidePanel title={id} onClose={onClose}>
       {current === undefined && <p class="tag bad">no longer registered</p>}
       <dl>
-        <dt>Service</dt>
-        <dd>{name}</dd>
-        <dt>Address</dt>
-        <dd>
-          <code>{address || 'none'}</code>
-          {proto === 'udp' && ' (UDP)'}
-        </dd>
-        <dt>Status</dt>
-        <dd>
-          <StatusTag state={instance.state} />
-          {since !== '' && ` since ${formatDateTime(since)}`}
-        </dd>
-        {instance.check !== undefined && (
-          <>
-            <dt>Check</dt>
-            <dd>
-              <code>{instance.check}</code>
-            </dd>
-          </>
-        )}
-        {instance.reason !== undefined && (
-          <>
-            <dt>Reason</dt>
-            <dd>{instance.reason}</dd>
-          </>
-        )}
-        {instance.hasRecord && (
-          <>
-            <dt>Tags</dt>
-            <dd class="tags">{tags.length === 0 ? 'none' : tags.map((tag) => <span class="tag">{tag}</span>)}</dd>
-            <dt>Weight</dt>
-            <dd>{weight === 0 ? '0 (gets no traffic)' : weight}</dd>
-            <dt>Priority</dt>
-            <dd>{priority} (lower is preferred)</dd>
-            {Object.entries(attrs).map(([key, value]) => (
-              <>
-                <dt>{key}</dt>
-                <dd>{value}</dd>
-              </>
-            ))}
-            {text !== '' && (
-              <>
-                <dt>Text</dt>
-                <dd>{text}</dd>
-              </>
-            )}
-            {agent !== '' && (
-              <>
-                <dt>Registrator</dt>
-                <dd>{agent}</dd>
-              </>
-            )}
-            {ttl > 0 && (
-              <>
-                <dt>Time to live</dt>
-                <dd>{formatDuration(ttl)} after the last heartbeat</dd>
-              </>
-            )}
-          </>
+        {fieldsOf(instance).map(
+          ([title, content, isShown = true]) =>
+            isShown && [<dt>{title}</dt>, <dd class={title === 'Tags' ? 'tags' : undefined}>{content}</dd>],
         )}
       </dl>
       <DrainControls sync={sync} selected={selected} current={current} />
@@ -96,6 +41,30 @@ export function InstanceDetail({ sync, selected, current, onClose }: InstanceDet
       </p>
     </SidePanel>
   )
+}
+
+type Field = readonly [title: string, content: ComponentChildren, isShown?: boolean]
+
+function fieldsOf(instance: InstanceView): readonly Field[] {
+  const { name, address, state, since, check, reason, tags, attrs, weight, priority, proto, ttl, agent, text } =
+    instance
+  const ofRecord: readonly Field[] = [
+    ['Tags', tags.length === 0 ? 'none' : tags.map((tag) => <span class="tag">{tag}</span>)],
+    ['Weight', weight === 0 ? '0 (gets no traffic)' : weight],
+    ['Priority', `${priority} (lower is preferred)`],
+    ...Object.entries(attrs),
+    ['Text', text, text !== ''],
+    ['Registrator', agent, agent !== ''],
+    ['Time to live', `${formatDuration(ttl)} after the last heartbeat`, ttl > 0],
+  ]
+  return [
+    ['Service', name],
+    ['Address', [<code>{address || 'none'}</code>, proto === 'udp' && ' (UDP)']],
+    ['Status', [<StatusTag state={state} />, since !== '' && ` since ${formatDateTime(since)}`]],
+    ['Check', <code>{check}</code>, check !== undefined],
+    ['Reason', reason, reason !== undefined],
+    ...(instance.hasRecord ? ofRecord : []),
+  ]
 }
 
 const COLOURS = { passing: 'good', warning: 'warn', unconfirmed: 'warn', critical: 'bad', draining: '' } as const

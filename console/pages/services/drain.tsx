@@ -1,14 +1,16 @@
 /** Takes an instance out of service and puts it back, as `muster drain` and `muster undrain` do. */
+
 import { useSignal } from '@preact/signals'
 import { drainDirectory, drainRefusal, LOCAL_DRAIN_REASON } from '../../../src/catalog/drain.ts'
 import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
 import { HttpApiError } from '../../api/http.ts'
 import { deleteKey, putKey } from '../../api/keys.ts'
 import { describeWriteFailure, V2ErrorCode } from '../../api/messages.ts'
+import { CommandBox } from '../../parts/command.tsx'
+import { boundTo } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite } from '../../permissions.ts'
 import { cluster } from '../../state.ts'
-import { CopyableCommand } from './command.tsx'
 import type { InstanceDetailProps } from './detail.tsx'
 import type { InstanceView } from './registry.ts'
 
@@ -63,13 +65,7 @@ export function DrainControls({ sync, selected: { name, id }, current }: Omit<In
         <form class="bar" onSubmit={drain}>
           <label class="grows">
             Reason
-            <input
-              maxLength={REASON_CHARS_MAX}
-              value={reason.value}
-              onInput={({ currentTarget }) => {
-                reason.value = currentTarget.value
-              }}
-            />
+            <input maxLength={REASON_CHARS_MAX} {...boundTo(reason)} />
           </label>
           <button type="submit" disabled={isBusy.value}>
             Drain
@@ -88,7 +84,7 @@ function LocalDrainNotice({ instance: { name, id, agent } }: { readonly instance
         It was drained locally, so it must be put back there. Run this {agent === '' ? 'there' : `on ${agent}`}, as the
         agent's user:
       </p>
-      <CopyableCommand words={['muster', 'agent', 'undrain', ...names]} />
+      <CommandBox lines={[['muster', 'agent', 'undrain', ...names]]} />
     </>
   )
 }

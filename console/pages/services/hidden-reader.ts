@@ -2,17 +2,17 @@
  * Reads the hidden directories of services into a registry: once for a user who may not export them, and again and again from a server
  * whose stream omits them. A watch for each would need more connections than a browser allows.
  */
+
 import pMap from 'p-map'
-import { ApiReader } from '../../../src/attention/api-reader.ts'
 import { readRecordChanges, SERVICES_DIR } from '../../../src/attention/losses.ts'
 import { mayHaveLosses } from '../../../src/attention/services.ts'
 import { serviceDirectory } from '../../../src/catalog/layouts/services.ts'
 import { isRoutable } from '../../../src/catalog/record.ts'
 import { isDenied } from '../../../src/client/keys/past-events.ts'
 import { pause } from '../../../src/platform/backoff.ts'
-import { type ClusterTarget, fetchWithoutPrompt } from '../../api/http.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
-import { readHidden, readServices, retryUntilReachable } from './read-services.ts'
+import { type ClusterTarget, readerOf } from '../../api/http.ts'
+import { pollWhileVisible, retryUntilReachable } from '../../api/polling.ts'
+import { readHidden, readServices } from './read-services.ts'
 import { HIDDEN_NAMES, type HiddenName, type ServiceRegistry } from './registry.ts'
 
 /** The browser's other two connections are left for the stream and the health check. */
@@ -85,11 +85,7 @@ export class HiddenReader {
 
   /** Only the past records tell a crash from a clean stop. */
   async #searchCrashes(): Promise<void> {
-    const api = new ApiReader(
-      (target, signal) => fetchWithoutPrompt(this.#cluster, target, signal),
-      this.#signal,
-      Date.now(),
-    )
+    const api = readerOf(this.#cluster, this.#signal)
     for (const { name, instances, changes } of this.#registry.services) {
       const serving = instances.filter(isRoutable).length
       if (this.#searched.has(instances) || !mayHaveLosses({ serving, lastRemovalMs: changes.lastRemovalMs }, api.nowMs))

@@ -4,11 +4,13 @@ import { useSignal } from '@preact/signals'
 import { useMemo } from 'preact/hooks'
 import { SERVICES_DIR } from '../../../src/attention/losses.ts'
 import { formatInteger } from '../../format.ts'
+import { CommandBox } from '../../parts/command.tsx'
+import { DirectoryField } from '../../parts/directory-field.tsx'
+import { setting, toggled } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { multiColumnRowHeight, VirtualList } from '../../parts/virtual-list.tsx'
 import { cluster, hrefOf, routeSegments } from '../../state.ts'
 import { pathOf, segmentsOf } from '../keys/paths.ts'
-import { CopyableCommand } from './command.tsx'
 import { InstanceDetail } from './detail.tsx'
 import { LastHour } from './last-hour.tsx'
 import { RECORDS_DENIED_TEXT, type ServiceListLine, serviceLinesOf } from './lines.ts'
@@ -32,19 +34,19 @@ function ServiceBrowser({ path }: { readonly path: string }) {
   // The search is kept in the browser's history entry, so that Back and a reload find it.
   const query = useSignal(String(history.state?.query ?? ''))
   /** The services that the user has toggled from the default state. */
-  const toggled = useSignal<ReadonlySet<string>>(new Set())
+  const flipped = useSignal<ReadonlySet<string>>(new Set())
   const selected = useSignal<InstanceView | undefined>(undefined)
   const isLoaded = loaded !== undefined
   const count = services.reduce((sum, { instances }) => sum + instances.length, 0)
   // Decided once after loading, so that the list does not expand or collapse by itself.
   const isExpandedByDefault = useMemo(() => count <= EXPANDED_INSTANCES_MAX, [isLoaded])
-  const lines = serviceLinesOf(services, query.value, (name) => toggled.value.has(name) !== isExpandedByDefault)
+  const lines = serviceLinesOf(services, query.value, (name) => flipped.value.has(name) !== isExpandedByDefault)
   const current = selected.value && findInstance(services, selected.value)
 
   const choose = (line: ServiceListLine): void => {
     const { service } = line
     if (line.kind === 'instance') selected.value = line.instance
-    else if (query.value === '') toggled.value = withToggled(toggled.value, service.name)
+    else if (query.value === '') flipped.value = toggled(flipped.value, service.name)
   }
   return (
     <>
@@ -65,7 +67,7 @@ function ServiceBrowser({ path }: { readonly path: string }) {
             }}
           />
         </label>
-        <DirectoryField path={path} />
+        <DirectoryField path={path} class="directory" title="Press Enter to open it" />
       </div>
       <Notices sync={sync} />
       {unchecked.length > 0 && <p class="quiet unchecked">Not checked: {unchecked.join('; ')}.</p>}
@@ -106,9 +108,7 @@ function ServiceBrowser({ path }: { readonly path: string }) {
               sync={sync}
               selected={selected.value}
               current={current}
-              onClose={() => {
-                selected.value = undefined
-              }}
+              onClose={setting(selected, undefined)}
             />
           )}
         </div>
@@ -151,23 +151,6 @@ function Notices({ sync }: { readonly sync: RegistrySync }) {
   )
 }
 
-function DirectoryField({ path }: { readonly path: string }) {
-  const open = (event: SubmitEvent): void => {
-    event.preventDefault()
-    const input = String(new FormData(event.currentTarget as HTMLFormElement).get('directory'))
-    const names = segmentsOf(input)
-    location.hash = hrefOf('services', names.length === 0 ? [''] : names)
-  }
-  return (
-    <form class="directory" onSubmit={open}>
-      <label title="Press Enter to open it">
-        Directory
-        <input name="directory" defaultValue={path} />
-      </label>
-    </form>
-  )
-}
-
 /** Shown when there are no services. It explains how to register one. */
 function NoServicesNotice({ path }: { readonly path: string }) {
   const isDefaultEndpoint = /^(127\.0\.0\.1|localhost):2379$/.test(location.host) || cluster.value.base !== '/'
@@ -181,7 +164,7 @@ function NoServicesNotice({ path }: { readonly path: string }) {
     <div class="card nobody">
       <h2>No services are registered below {path}</h2>
       <p>This command registers a service called web for as long as it runs:</p>
-      <CopyableCommand words={words} />
+      <CommandBox lines={[words]} />
       <p class="quiet">
         It appears here automatically. To see services under another prefix, enter it as the directory.
       </p>
@@ -196,10 +179,4 @@ function emptyText({ errorMessage, loaded }: RegistrySync): string {
 
 function findInstance(services: readonly ServiceEntry[], { name, id }: InstanceView): InstanceView | undefined {
   return services.find((service) => service.name === name)?.instances.find((instance) => instance.id === id)
-}
-
-function withToggled(names: ReadonlySet<string>, name: string): ReadonlySet<string> {
-  const toggledNames = new Set(names)
-  if (!toggledNames.delete(name)) toggledNames.add(name)
-  return toggledNames
 }

@@ -1,14 +1,16 @@
 /**
  * Derives a log of instance registrations and deregistrations from past and live key events. `registry.ts` holds the current instances.
  */
+
 import { HOUR_MS } from '../../../src/attention/item.ts'
 import { isCrashed } from '../../../src/catalog/crash.ts'
 import { META_NAME, readInstance } from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { parseRecord } from '../../../src/catalog/record.ts'
 import { isRemoval } from '../../../src/client/keys/newest-change.ts'
+import type { KeyEvent } from '../../api/keys.ts'
 import { timeOf } from '../live/event-kind.ts'
-import { parseInstanceKey, relativeName, type StreamedEvent } from './registry.ts'
+import { parseInstanceKey, relativeName } from './registry.ts'
 
 export type RegistrationKind = 'registered' | 'moved' | 'deregistered' | 'expired' | 'crashed'
 
@@ -43,7 +45,7 @@ export class RegistrationLog {
   }
 
   /** @param isPast Whether the event comes from the history instead of happening live. */
-  add(event: StreamedEvent, isPast: boolean): void {
+  add(event: KeyEvent, isPast: boolean): void {
     this.#lastMs = isPast ? (timeOf(event) ?? this.#lastMs) : Date.now()
     const entry = this.#toEntry(event)
     if (entry === undefined) return
@@ -51,7 +53,7 @@ export class RegistrationLog {
     if (this.#entries.length > 2 * REGISTRATIONS_MAX) this.#entries = this.#entries.slice(-REGISTRATIONS_MAX)
   }
 
-  #toEntry(event: StreamedEvent): RegistrationEvent | undefined {
+  #toEntry(event: KeyEvent): RegistrationEvent | undefined {
     const { action, node, prevNode } = event
     const timeMs = this.#lastMs
     const index = node.modifiedIndex

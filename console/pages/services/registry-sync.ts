@@ -4,16 +4,18 @@
  * The stream includes the hidden records and drain keys. It begins at the oldest event that the server has, because only the past tells a
  * service that died from one that was stopped.
  */
+
 import { signal } from '@preact/signals'
 import { META_NAME } from '../../../src/catalog/layouts/services.ts'
 import { DRAIN_NAME } from '../../../src/catalog/names.ts'
-import { isDenied } from '../../../src/client/keys/past-events.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
-import { followKeys, type WatchGap } from '../../api/keys.ts'
+import { followKeys, type KeyEvent, readHistoryRange, type WatchGap } from '../../api/keys.ts'
+import { describeUnreadable } from '../../api/messages.ts'
+import { retryUntilReachable } from '../../api/polling.ts'
 import { HiddenReader } from './hidden-reader.ts'
-import { readOldestIndex, readServices, retryUntilReachable, streamsHiddenKeys } from './read-services.ts'
+import { readServices, streamsHiddenKeys } from './read-services.ts'
 import { RegistrationLog } from './registration-log.ts'
-import { HIDDEN_NAMES, ServiceRegistry, type StreamedEvent } from './registry.ts'
+import { HIDDEN_NAMES, ServiceRegistry } from './registry.ts'
 
 /** Changes within this time are rendered together. */
 const BATCH_MS = 100
@@ -58,9 +60,7 @@ export class RegistrySync {
         if (!(error instanceof HttpApiError)) throw error
         // Nothing keeps the instances current from here on.
         this.loaded = undefined
-        this.errorMessage.value = isDenied(error)
-          ? `Permission denied for ${this.#path}. Log in as a user who can read it, or choose another directory.`
-          : `${this.#path} cannot be read: ${error.message}. Choose another directory.`
+        this.errorMessage.value = describeUnreadable(this.#path, error)
         return this.#notifyChanged()
       } finally {
         round.abort()
@@ -98,7 +98,7 @@ export class RegistrySync {
     if (!isStreamed) void hidden.poll(path)
     else if (!listing.hasHidden) void hidden.read([DRAIN_NAME])
 
-    const onEvent = (event: StreamedEvent): void => {
+    const onEvent = (event: KeyEvent): void => {
       const isPast = event.node.modifiedIndex <= listing.index
       loaded.registrations.add(event, isPast)
       const name = registry.apply(event, isPast)
@@ -107,7 +107,7 @@ export class RegistrySync {
     }
     // A busy store drops its oldest events before the stream can begin there, so each attempt skips more of them.
     for (let skipped = 0; ; skipped = 4 * skipped + 100) {
-      const fromIndex = Math.min((await read(readOldestIndex)) + skipped, listing.index + 1)
+      const fromIndex = Math.min((await read(readHistoryRange)).oldest + skipped, listing.index + 1)
       loaded.isHistoryTruncated = fromIndex > 1
       const attempt = new AbortController()
       let hasBegun = false
@@ -115,7 +115,7 @@ export class RegistrySync {
         fromIndex,
         signal: AbortSignal.any([signal, attempt.signal]),
         ...(isStreamed && { hiddenNames: HIDDEN_NAMES }),
-        onEvent: (event) => onEvent(event as StreamedEvent),
+        onEvent,
         // A member that streams hidden keys also tells when its store is another one, so a mere reconnection has lost nothing.
         onGap: (gap) => (gap === 'reconnected' && isStreamed) || attempt.abort(gap),
         onConnection: (isConnected) => {

@@ -4,6 +4,7 @@
  * An instance has up to three keys: its address, a hidden record with its status and tags, and a hidden key that drains it. The first two
  * are combined with the same code as in `muster discover`.
  */
+
 import { ServiceChanges } from '../../../src/attention/losses.ts'
 import {
   META_NAME,
@@ -14,9 +15,9 @@ import {
 import { DRAIN_NAME, formatAddress } from '../../../src/catalog/names.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { isRemoval } from '../../../src/client/keys/newest-change.ts'
-import type { ChangeJson } from '../../../src/client/keys/node.ts'
+import { parentOf } from '../../../src/document/node.ts'
 import type { KeyEvent, KeyNode } from '../../api/keys.ts'
-import { baseNameOf, parentOf } from '../keys/paths.ts'
+import { baseNameOf } from '../keys/paths.ts'
 
 /** Instances beyond this number are omitted, and the page shows a notice. */
 export const INSTANCES_MAX = 100_000
@@ -50,9 +51,6 @@ export interface RegisteredService extends ServiceView {
   readonly hasNestedServices: boolean
   readonly changes: ServiceChanges
 }
-
-/** An event as `src/` takes it. */
-export type StreamedEvent = KeyEvent & Pick<ChangeJson, 'action'>
 
 /** A directory at one store index. */
 export interface Listing {
@@ -148,7 +146,7 @@ export class ServiceRegistry {
    * @param isPast Whether the listing has the event's result already. The event then only tells how an instance has ended.
    * @returns The name of the service, if one of its keys has a new value.
    */
-  apply(event: StreamedEvent, isPast: boolean): string | undefined {
+  apply(event: KeyEvent, isPast: boolean): string | undefined {
     const { key, dir, value = '', modifiedIndex: index } = event.node
     const isRemoved = isRemoval(event)
     const isDirectory = dir === true || (isRemoved && event.prevNode?.dir === true)

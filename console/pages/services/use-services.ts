@@ -2,9 +2,9 @@
  * A hook that gives the services and workers, each with the items that `muster status` lists for it. `src/attention/` decides those, and
  * no bound on their number applies here. A worker is a rollout group that is not a service.
  */
-import { useSignal } from '@preact/signals'
-import { useEffect, useMemo } from 'preact/hooks'
-import { ApiReader, TIMEOUT_MS, uncheckedText } from '../../../src/attention/api-reader.ts'
+
+import { useMemo } from 'preact/hooks'
+import { type ApiReader, TIMEOUT_MS } from '../../../src/attention/api-reader.ts'
 import { groupOfService } from '../../../src/attention/groups.ts'
 import type { LabelledItem } from '../../../src/attention/item.ts'
 import { SERVICES_DIR } from '../../../src/attention/losses.ts'
@@ -12,9 +12,10 @@ import { checkRollouts } from '../../../src/attention/rollouts.ts'
 import { judgeService } from '../../../src/attention/services.ts'
 import { serviceDirectory } from '../../../src/catalog/layouts/services.ts'
 import { type Cohort, groupOf } from '../../../src/rollout/records.ts'
-import { fetchWithoutPrompt } from '../../api/http.ts'
-import { pollWhileVisible } from '../../api/polling.ts'
+import { readerOf } from '../../api/http.ts'
+import { useAbortable } from '../../parts/hooks.ts'
 import { useWatchStatus } from '../../parts/stale.tsx'
+import { usePoll } from '../../parts/use-poll.ts'
 import { cluster, loginVersion } from '../../state.ts'
 import { attentionPauseMs } from '../cluster/attention.tsx'
 import { type ServiceView, STATES_WORST_FIRST } from './registry.ts'
@@ -41,38 +42,30 @@ const NO_GROUPS: Groups = { copies: new Map(), items: new Map(), unchecked: [] }
 export function useServices(directory: string, name?: string) {
   const path = name === undefined ? directory : serviceDirectory(directory, name)
   const sync = useMemo(() => new RegistrySync(cluster.value, directory, path), [path])
-  const groups = useSignal(NO_GROUPS)
-  useEffect(() => {
-    const abortController = new AbortController()
-    void sync.run(abortController.signal)
-    return () => abortController.abort()
-  }, [sync, loginVersion.value])
+  useAbortable(
+    (signal) => {
+      void sync.run(signal)
+    },
+    [sync, loginVersion.value],
+  )
   useWatchStatus(sync.isConnected)
   sync.version.value
   // A group can be told from a worker only once the services are known.
   const readsGroups = directory === SERVICES_DIR && sync.loaded !== undefined
-  useEffect(() => {
-    const abortController = new AbortController()
-    const poll = async (): Promise<void> => {
-      const found = await readGroups(sync, name && groupOfService(name), groups.value, abortController.signal)
-      if (!abortController.signal.aborted) groups.value = found
-    }
-    if (readsGroups) void pollWhileVisible(abortController.signal, poll, attentionPauseMs)
-    return () => abortController.abort()
-  }, [sync, readsGroups, loginVersion.value])
-  const entries = useMemo(() => entriesOf(sync, groups.value), [sync.loaded, sync.version.value, groups.value])
-  return { sync, entries, unchecked: groups.value.unchecked }
+  const { value: groups = NO_GROUPS, problem } = usePoll(
+    async (target, signal) =>
+      readsGroups ? readGroups(readerOf(target, signal), sync, name && groupOfService(name)) : NO_GROUPS,
+    { msMax: TIMEOUT_MS, pauseMs: attentionPauseMs, inputs: [sync, readsGroups] },
+  )
+  const entries = useMemo(() => entriesOf(sync, groups), [sync.loaded, sync.version.value, groups])
+  return {
+    sync,
+    entries,
+    unchecked: problem === undefined ? groups.unchecked : [`rollouts and workers (${problem.replace(/\.$/, '')})`],
+  }
 }
 
-/** Never rejects. After a failure it returns the groups from `before`, so that a stopped rollout does not look mended. */
-async function readGroups(
-  sync: RegistrySync,
-  group: string | undefined,
-  before: Groups,
-  signal: AbortSignal,
-): Promise<Groups> {
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])
-  const api = new ApiReader((target) => fetchWithoutPrompt(cluster.value, target, deadline), deadline, Date.now())
+async function readGroups(api: ApiReader, sync: RegistrySync, group: string | undefined): Promise<Groups> {
   const services =
     sync.loaded?.registry.services.map(({ name, counts }) => ({ name, critical: counts.critical ?? 0 })) ?? []
   const found = { copies: new Map<string, number>(), items: new Map<string, LabelledItem>(), unchecked: [] as string[] }
@@ -80,15 +73,11 @@ async function readGroups(
     const count = (found.copies.get(groupOf(cohort)) ?? 0) + cohort.reports.size
     if (count > 0) found.copies.set(groupOf(cohort), count)
   }
-  try {
-    for await (const finding of checkRollouts(api, { group, services, onCohort })) {
-      if ('unchecked' in finding) found.unchecked.push(finding.unchecked)
-      else found.items.set(finding.name, finding)
-    }
-    return found
-  } catch (error) {
-    return { ...before, unchecked: [uncheckedText('rollouts and workers', error)] }
+  for await (const finding of checkRollouts(api, { group, services, onCohort })) {
+    if ('unchecked' in finding) found.unchecked.push(finding.unchecked)
+    else found.items.set(finding.name, finding)
   }
+  return found
 }
 
 function entriesOf({ loaded }: RegistrySync, { copies, items }: Groups): readonly ServiceEntry[] {

@@ -8,17 +8,16 @@ import { useSignal } from '@preact/signals'
 import { GUEST, ROOT } from '../../../src/auth/access.ts'
 import { revokeFullGuestAccess, userExists } from '../../../src/auth/procedures.ts'
 import { describeWriteFailure } from '../../api/messages.ts'
+import { FormDialog } from '../../parts/form-dialog.tsx'
+import { setting } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
-import { type AuthState, authClient, changeUser, createUser, readOpenPeerPorts, setAuthEnabled } from './auth-api.ts'
-import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
-import type { SectionProps } from './users.tsx'
+import { authClient, changeUser, createUser, readOpenPeerPorts, setAuthEnabled } from './auth-api.ts'
+import { NewPasswordFields, readPassword } from './fields.tsx'
+import type { SectionDialogProps, SectionProps } from './table.tsx'
 
 export function AuthSwitch({ auth, onChange }: SectionProps) {
   const isDialogOpen = useSignal(false)
-  const openDialog = (): void => {
-    isDialogOpen.value = true
-  }
   const close = (): void => {
     isDialogOpen.value = false
     onChange()
@@ -34,7 +33,7 @@ export function AuthSwitch({ auth, onChange }: SectionProps) {
               : 'Authentication is disabled. Anyone who can reach this cluster can read and write everything.'}
           </span>
           {!isReadOnly.value && (
-            <button type="button" onClick={openDialog}>
+            <button type="button" onClick={setting(isDialogOpen, true)}>
               {auth.isEnabled ? 'Disable' : 'Enable'}
             </button>
           )}
@@ -45,11 +44,6 @@ export function AuthSwitch({ auth, onChange }: SectionProps) {
   )
 }
 
-interface AuthDialogProps {
-  readonly auth: AuthState
-  readonly onClose: () => void
-}
-
 /** The choices for what guests may do once authentication is enabled. The first is the default. */
 const GUEST_OPTIONS = [
   { value: 'nothing', label: 'do nothing', rights: undefined },
@@ -57,7 +51,7 @@ const GUEST_OPTIONS = [
   { value: 'everything', label: 'read and change everything, as now', rights: { read: ['/*'], write: ['/*'] } },
 ] as const
 
-function EnableAuthDialog({ auth, onClose }: AuthDialogProps) {
+function EnableAuthDialog({ auth, onClose }: SectionDialogProps) {
   const hasRoot = auth.users.some(({ user }) => user === ROOT)
   const hasGuestRole = auth.roles.some(({ role }) => role === GUEST)
   const openPeerPorts = useSignal<readonly string[]>([])
@@ -120,7 +114,7 @@ function EnableAuthDialog({ auth, onClose }: AuthDialogProps) {
   )
 }
 
-function DisableAuthDialog({ onClose }: AuthDialogProps) {
+function DisableAuthDialog({ onClose }: SectionDialogProps) {
   const submit = async (): Promise<void> => {
     await setAuthEnabled(cluster.value, false)
     logIn(undefined)

@@ -1,87 +1,49 @@
 /**
  * The Users page. Administrators see users, roles and tokens, and other users see only their own login.
  *
- * The API has no watch for this data, so it is reloaded after each change and whenever the tab becomes visible.
+ * The API has no watch for this data, so it is polled, and read at once after each change.
  */
 
 import { useSignal } from '@preact/signals'
-import { useEffect, useRef } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { TOKEN_PATTERN } from '../../../src/api.ts'
-import { HttpApiError, loginOf } from '../../api/http.ts'
+import { loginOf } from '../../api/http.ts'
+import { FormDialog } from '../../parts/form-dialog.tsx'
+import { setting } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { isStale } from '../../parts/stale.tsx'
-import { cluster, isReadOnly, logIn, loginVersion, user } from '../../state.ts'
-import { type AuthState, changeOwnPassword, readAuthState } from './auth-api.ts'
+import { EXPENSIVE, usePoll } from '../../parts/use-poll.ts'
+import { cluster, isReadOnly, logIn, user } from '../../state.ts'
+import { changeOwnPassword, readAuthState } from './auth-api.ts'
 import { AuthSwitch } from './auth-switch.tsx'
-import { FormDialog, NewPasswordFields, readPassword } from './form-dialog.tsx'
+import { NewPasswordFields, readPassword } from './fields.tsx'
 import { PermissionTester } from './path-check.tsx'
 import { Roles } from './roles.tsx'
 import { Tokens } from './tokens.tsx'
 import { Users } from './users.tsx'
 
-type LoadState = { readonly auth: AuthState } | { readonly problem: string } | 'not allowed' | undefined
-
 export function UsersPage() {
-  const loadState = useSignal<LoadState>(undefined)
-  const reloadCount = useSignal(0)
-  const reload = (): void => {
-    reloadCount.value += 1
-  }
-  useEffect(() => {
-    const abortController = new AbortController()
-    readAuthState(cluster.value, abortController.signal).then(
-      (auth) => {
-        loadState.value = { auth }
-      },
-      (error: unknown) => {
-        if (abortController.signal.aborted) return
-        const isRefused = error instanceof HttpApiError && error.status === 401
-        loadState.value = isRefused
-          ? 'not allowed'
-          : { problem: error instanceof Error ? error.message : String(error) }
-      },
-    )
-    return () => abortController.abort()
-  }, [reloadCount.value, loginVersion.value])
-  useEffect(() => {
-    const reloadIfVisible = (): void => {
-      if (document.visibilityState === 'visible') reload()
-    }
-    document.addEventListener('visibilitychange', reloadIfVisible)
-    return () => document.removeEventListener('visibilitychange', reloadIfVisible)
-  }, [])
-  // Reload when the member is healthy again, because users and roles may have changed while it was cut off.
-  const wasStale = useRef(false)
-  useEffect(() => {
-    if (wasStale.current && !isStale.value) reload()
-    wasStale.current = isStale.value
-  }, [isStale.value])
-  const current = loadState.value
+  const [changeCount, setChangeCount] = useState(0)
+  const {
+    value: auth,
+    problem,
+    isDenied,
+  } = usePoll(readAuthState, { ...EXPENSIVE, waitsForDialogs: true, inputs: [changeCount] })
+  const onChange = (): void => setChangeCount((count) => count + 1)
   return (
     <>
       <h1>Users</h1>
-      {current === 'not allowed' && <NotAllowed />}
-      {typeof current === 'object' && 'problem' in current && (
-        <Notice kind="bad">
-          <div class="people-switch">
-            {current.problem}
-            <button type="button" onClick={reload}>
-              Retry
-            </button>
-          </div>
-        </Notice>
-      )}
-      {typeof current === 'object' && 'auth' in current && (
+      {isDenied ? <NotAllowed /> : problem !== undefined && <Notice kind="bad">{problem}</Notice>}
+      {auth !== undefined && (
         <>
-          <AuthSwitch auth={current.auth} onChange={reload} />
+          <AuthSwitch auth={auth} onChange={onChange} />
           <div class="people">
             <div class="column">
-              <Users auth={current.auth} onChange={reload} />
-              {current.auth.tokens !== undefined && <Tokens tokens={current.auth.tokens} onChange={reload} />}
+              <Users auth={auth} onChange={onChange} />
+              {auth.tokens !== undefined && <Tokens auth={auth} onChange={onChange} />}
             </div>
             <div class="column">
-              <Roles auth={current.auth} onChange={reload} />
-              <PermissionTester auth={current.auth} />
+              <Roles auth={auth} onChange={onChange} />
+              <PermissionTester auth={auth} />
             </div>
           </div>
         </>
@@ -109,9 +71,6 @@ function NotAllowed() {
 /** The button for changing one's own password. It is hidden for a token login, for which the member would refuse the change. */
 function OwnPassword({ name }: { readonly name: string }) {
   const isOpen = useSignal(false)
-  const show = (isShown: boolean) => () => {
-    isOpen.value = isShown
-  }
   if (isReadOnly.value || TOKEN_PATTERN.test(loginOf(cluster.value)?.slice(name.length + 1) ?? '')) return null
   const submit = async (fields: FormData): Promise<void> => {
     const password = readPassword(fields)
@@ -120,11 +79,11 @@ function OwnPassword({ name }: { readonly name: string }) {
   }
   return (
     <>
-      <button type="button" onClick={show(true)}>
+      <button type="button" onClick={setting(isOpen, true)}>
         Change your password…
       </button>
       {isOpen.value && (
-        <FormDialog title="Change your password" submitLabel="Save" submit={submit} onClose={show(false)}>
+        <FormDialog title="Change your password" submitLabel="Save" submit={submit} onClose={setting(isOpen, false)}>
           <NewPasswordFields label="New password" isRequired userName={name} />
         </FormDialog>
       )}

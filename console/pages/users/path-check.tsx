@@ -1,9 +1,11 @@
 /**
  * A form that shows what a user may do with a path, and which role and pattern allow each operation.
  */
+
 import { useSignal } from '@preact/signals'
 import { useId } from 'preact/hooks'
 import { GUEST, ROOT, type RoleJson } from '../../../src/auth/access.ts'
+import { boundTo, VERBATIM } from '../../parts/hooks.ts'
 import { user as ownName } from '../../state.ts'
 import { pathOf, segmentsOf, validatePath } from '../keys/paths.ts'
 import { findGrant, type MatchingGrant } from './access-check.ts'
@@ -38,17 +40,7 @@ export function PermissionTester({ auth }: { readonly auth: AuthState }) {
       <form onSubmit={(event) => event.preventDefault()}>
         <label>
           User
-          <input
-            list={listId}
-            value={name.value}
-            placeholder="guest (no login)"
-            autocomplete="off"
-            autocapitalize="none"
-            spellcheck={false}
-            onInput={({ currentTarget }) => {
-              name.value = currentTarget.value
-            }}
-          />
+          <input list={listId} {...boundTo(name)} placeholder="guest (no login)" {...VERBATIM} />
           <datalist id={listId}>
             {auth.users.slice(0, SUGGESTIONS_MAX).map((each) => (
               <option key={each.user} value={each.user} />
@@ -57,16 +49,7 @@ export function PermissionTester({ auth }: { readonly auth: AuthState }) {
         </label>
         <label>
           Path
-          <input
-            value={path.value}
-            placeholder="/services/web"
-            autocomplete="off"
-            autocapitalize="none"
-            spellcheck={false}
-            onInput={({ currentTarget }) => {
-              path.value = currentTarget.value
-            }}
-          />
+          <input {...boundTo(path)} placeholder="/services/web" {...VERBATIM} />
         </label>
       </form>
       <div aria-live="polite">

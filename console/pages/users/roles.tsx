@@ -5,43 +5,39 @@
 import { GUEST, ROOT, type RoleJson } from '../../../src/auth/access.ts'
 import type { KeyPatterns } from '../../../src/auth/patterns.ts'
 import { patternMistake } from '../../../src/auth/procedures.ts'
+import { FormDialog } from '../../parts/form-dialog.tsx'
+import { VERBATIM } from '../../parts/hooks.ts'
 import { cluster } from '../../state.ts'
-import { type AuthState, addRole, changeRole, deleteUserOrRole, type RolePatterns } from './auth-api.ts'
-import { FormDialog, readName } from './form-dialog.tsx'
-import { Table } from './table.tsx'
-import { useTableDialog } from './use-table-dialog.ts'
-import type { SectionProps } from './users.tsx'
+import { addRole, changeRole, deleteUserOrRole, type RolePatterns } from './auth-api.ts'
+import { readName } from './fields.tsx'
+import { type SectionDialogProps, type SectionProps, Table } from './table.tsx'
 
 export function Roles({ auth, onChange }: SectionProps) {
-  const { dialog, open, close } = useTableDialog<RoleJson>(onChange)
   return (
-    <>
-      <Table
-        title="Roles"
-        itemName="role"
-        columns={['Name', READ_COLUMN, WRITE_COLUMN]}
-        items={auth.roles}
-        nameOf={({ role }) => role}
-        emptyText="There are no roles yet."
-        onAdd={() => open({ kind: 'new' })}
-        onEdit={(role) => open({ kind: 'change', item: role })}
-        onDelete={(role) => open({ kind: 'delete', item: role })}
-        editRestrictionOf={({ role }) => (role === ROOT ? 'readOnly' : 'none')}
-        renderCells={(role) => (
-          <>
-            <th scope="row">
-              <span class="name">{role.role}</span>
-              {role.role === GUEST && <span class="quiet">without a login</span>}
-            </th>
-            <PatternCell column={READ_COLUMN} role={role} patterns={role.permissions.kv.read} />
-            <PatternCell column={WRITE_COLUMN} role={role} patterns={role.permissions.kv.write} />
-          </>
-        )}
-      />
-      {dialog?.kind === 'new' && <NewRole auth={auth} onClose={close} />}
-      {dialog?.kind === 'change' && <ChangeRole role={dialog.item} onClose={close} />}
-      {dialog?.kind === 'delete' && <DeleteRole role={dialog.item} auth={auth} onClose={close} />}
-    </>
+    <Table
+      title="Roles"
+      itemName="role"
+      columns={['Name', READ_COLUMN, WRITE_COLUMN]}
+      items={auth.roles}
+      nameOf={({ role }) => role}
+      emptyText="There are no roles yet."
+      AddDialog={NewRole}
+      EditDialog={ChangeRole}
+      DeleteDialog={DeleteRole}
+      auth={auth}
+      onChange={onChange}
+      editRestrictionOf={({ role }) => (role === ROOT ? 'readOnly' : 'none')}
+      renderCells={(role) => (
+        <>
+          <th scope="row">
+            <span class="name">{role.role}</span>
+            {role.role === GUEST && <span class="quiet">without a login</span>}
+          </th>
+          <PatternCell column={READ_COLUMN} role={role} patterns={role.permissions.kv.read} />
+          <PatternCell column={WRITE_COLUMN} role={role} patterns={role.permissions.kv.write} />
+        </>
+      )}
+    />
   )
 }
 
@@ -74,7 +70,7 @@ function PatternCell({ column, role, patterns }: PatternCellProps) {
   )
 }
 
-function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
+function NewRole({ auth, onClose }: SectionDialogProps) {
   const submit = async (fields: FormData): Promise<void> => {
     const name = readName(fields, 'role')
     if (auth.roles.some(({ role }) => role === name)) throw new Error(`The role ${name} already exists.`)
@@ -83,14 +79,14 @@ function NewRole({ auth, onClose }: { readonly auth: AuthState; readonly onClose
   return (
     <FormDialog title="New role" submitLabel="Create" submit={submit} onClose={onClose}>
       <label>
-        Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck={false} />
+        Name <input name="name" required autofocus {...VERBATIM} />
       </label>
       <PatternFields read={[]} write={[]} />
     </FormDialog>
   )
 }
 
-function ChangeRole({ role, onClose }: { readonly role: RoleJson; readonly onClose: () => void }) {
+function ChangeRole({ item: role, onClose }: SectionDialogProps & { readonly item: RoleJson }) {
   const { read, write } = role.permissions.kv
   const submit = (fields: FormData): Promise<void> =>
     changeRole(cluster.value, role, readPatterns(fields, [...(read ?? []), ...(write ?? [])]))
@@ -101,13 +97,7 @@ function ChangeRole({ role, onClose }: { readonly role: RoleJson; readonly onClo
   )
 }
 
-interface DeleteProps {
-  readonly role: RoleJson
-  readonly auth: AuthState
-  readonly onClose: () => void
-}
-
-function DeleteRole({ role: { role }, auth, onClose }: DeleteProps) {
+function DeleteRole({ item: { role }, auth, onClose }: SectionDialogProps & { readonly item: RoleJson }) {
   const userCount = auth.users.filter((user) => user.roles.some((own) => own.role === role)).length
   return (
     <FormDialog

@@ -3,67 +3,58 @@
  */
 
 import { ROOT } from '../../../src/auth/access.ts'
+import { FormDialog } from '../../parts/form-dialog.tsx'
+import { VERBATIM } from '../../parts/hooks.ts'
 import { cluster, logIn, user as ownName } from '../../state.ts'
 import { type AuthState, changeUser, createUser, deleteUserOrRole, roleNames, type UserWithRoles } from './auth-api.ts'
-import { FormDialog, NewPasswordFields, readName, readPassword } from './form-dialog.tsx'
-import { Table } from './table.tsx'
-import { useTableDialog } from './use-table-dialog.ts'
-
-export interface SectionProps {
-  readonly auth: AuthState
-  /** Called after a change, so that the page reloads its data. */
-  readonly onChange: () => void
-}
+import { NewPasswordFields, readName, readPassword } from './fields.tsx'
+import { type SectionDialogProps, type SectionProps, Table } from './table.tsx'
 
 export function Users({ auth, onChange }: SectionProps) {
-  const { dialog, open, close } = useTableDialog<UserWithRoles>(onChange)
   return (
-    <>
-      <Table
-        title="Users"
-        itemName="user"
-        columns={['Name', 'Roles']}
-        items={auth.users}
-        nameOf={({ user }) => user}
-        emptyText="There are no users yet."
-        onAdd={() => open({ kind: 'new' })}
-        onEdit={(user) => open({ kind: 'change', item: user })}
-        onDelete={(user) => open({ kind: 'delete', item: user })}
-        editRestrictionOf={({ user }) => (user === ROOT && auth.isEnabled ? 'undeletable' : 'none')}
-        renderCells={(user) => (
-          <>
-            <th scope="row">
-              <span class="name">{user.user}</span>
-              {user.user === ownName.value && <span class="tag good">you</span>}
-            </th>
-            <td>
-              <span class="tags">
-                {user.roles.map(({ role }) => (
-                  <span key={role} class="tag">
-                    {role}
-                  </span>
-                ))}
-                {user.roles.length === 0 && <span class="quiet">no roles, no access</span>}
-              </span>
-            </td>
-          </>
-        )}
-      />
-      {dialog?.kind === 'new' && <NewUser auth={auth} onClose={close} />}
-      {dialog?.kind === 'change' && <ChangeUser auth={auth} user={dialog.item} onClose={close} />}
-      {dialog?.kind === 'delete' && <DeleteUser user={dialog.item} onClose={close} />}
-    </>
+    <Table
+      title="Users"
+      itemName="user"
+      columns={['Name', 'Roles']}
+      items={auth.users}
+      nameOf={({ user }) => user}
+      emptyText="There are no users yet."
+      AddDialog={NewUser}
+      EditDialog={ChangeUser}
+      DeleteDialog={DeleteUser}
+      auth={auth}
+      onChange={onChange}
+      editRestrictionOf={({ user }) => (user === ROOT && auth.isEnabled ? 'undeletable' : 'none')}
+      renderCells={(user) => (
+        <>
+          <th scope="row">
+            <span class="name">{user.user}</span>
+            {user.user === ownName.value && <span class="tag good">you</span>}
+          </th>
+          <td>
+            <span class="tags">
+              {user.roles.map(({ role }) => (
+                <span key={role} class="tag">
+                  {role}
+                </span>
+              ))}
+              {user.roles.length === 0 && <span class="quiet">no roles, no access</span>}
+            </span>
+          </td>
+        </>
+      )}
+    />
   )
 }
 
-function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose: () => void }) {
+function NewUser({ auth, onClose }: SectionDialogProps) {
   const submit = async (fields: FormData): Promise<void> => {
     await createUser(cluster.value, readName(fields, 'user'), readPassword(fields), fields.getAll('role').map(String))
   }
   return (
     <FormDialog title="New user" submitLabel="Create" submit={submit} onClose={onClose}>
       <label>
-        Name <input name="name" required autofocus autocomplete="off" autocapitalize="none" spellcheck={false} />
+        Name <input name="name" required autofocus {...VERBATIM} />
       </label>
       <NewPasswordFields label="Password" isRequired />
       <RoleCheckboxes auth={auth} currentRoles={[]} />
@@ -71,13 +62,7 @@ function NewUser({ auth, onClose }: { readonly auth: AuthState; readonly onClose
   )
 }
 
-interface EditUserProps {
-  readonly auth: AuthState
-  readonly user: UserWithRoles
-  readonly onClose: () => void
-}
-
-function ChangeUser({ auth, user, onClose }: EditUserProps) {
+function ChangeUser({ auth, item: user, onClose }: SectionDialogProps & { readonly item: UserWithRoles }) {
   const currentRoles = user.roles.map(({ role }) => role)
   const submit = async (fields: FormData): Promise<void> => {
     const selectedRoles = new Set(fields.getAll('role').map(String))
@@ -97,7 +82,7 @@ function ChangeUser({ auth, user, onClose }: EditUserProps) {
   )
 }
 
-function DeleteUser({ user: { user }, onClose }: Omit<EditUserProps, 'auth'>) {
+function DeleteUser({ item: { user }, onClose }: SectionDialogProps & { readonly item: UserWithRoles }) {
   return (
     <FormDialog
       title={`Delete ${user}?`}

@@ -1,20 +1,23 @@
 /** Shows the keys at and below one configuration path of a service. Each links to the Keys page, where it can be changed. */
+
 import { useSignal } from '@preact/signals'
+import { joinKey } from '../../../../src/document/node.ts'
 import { type KeyNode, putKey } from '../../../api/keys.ts'
 import { describeWriteFailure } from '../../../api/messages.ts'
 import { formatInteger } from '../../../format.ts'
+import { KeyTable } from '../../../parts/key-table.tsx'
 import { Masked } from '../../../parts/masked.tsx'
 import { Notice } from '../../../parts/notice.tsx'
+import { useSubtree } from '../../../parts/use-poll.ts'
 import { mayWriteBelow } from '../../../permissions.ts'
 import { cluster, hrefOf } from '../../../state.ts'
-import { childOf, segmentsOf, validatePath } from '../../keys/paths.ts'
-import { useSubtree } from './use-subtree.ts'
+import { segmentsOf, validatePath } from '../../keys/paths.ts'
 
 const KEYS_SHOWN_MAX = 100
 const VALUE_CHARS_MAX = 200
 
 export function Configuration({ path }: { readonly path: string }) {
-  const { node, errorMessage } = useSubtree(path)
+  const { value: node, problem: errorMessage } = useSubtree(path)
   const keys = node === undefined ? [] : keysIn(node)
   if (keys.length === 0)
     return (
@@ -25,36 +28,20 @@ export function Configuration({ path }: { readonly path: string }) {
         {node && mayWriteBelow(path) && <FirstSetting path={path} />}
       </div>
     )
+  const rowOf = ({ key, value = '' }: KeyNode) => ({
+    key,
+    name: key.slice(path.length).replace(/^\//, '') || key,
+    value: (
+      <Masked path={key} values={[value]}>
+        <code class="clipped">{value.length > VALUE_CHARS_MAX ? `${value.slice(0, VALUE_CHARS_MAX)}…` : value}</code>
+      </Masked>
+    ),
+  })
   return (
     <div class="card">
       <a href={hrefOf('keys', segmentsOf(path))}>{path}</a>
       {errorMessage !== undefined && <p class="quiet">These values may be out of date. {errorMessage}</p>}
-      <table class="children" aria-label={path}>
-        <thead>
-          <tr>
-            <th scope="col">Key</th>
-            <th scope="col">Value</th>
-          </tr>
-        </thead>
-        <tbody>
-          {keys.slice(0, KEYS_SHOWN_MAX).map(({ key, value = '' }) => (
-            <tr key={key}>
-              <th scope="row">
-                <a class="clipped" href={hrefOf('keys', segmentsOf(key))}>
-                  <bdi>{key.slice(path.length).replace(/^\//, '') || key}</bdi>
-                </a>
-              </th>
-              <td>
-                <Masked path={key} values={[value]}>
-                  <code class="clipped">
-                    {value.length > VALUE_CHARS_MAX ? `${value.slice(0, VALUE_CHARS_MAX)}…` : value}
-                  </code>
-                </Masked>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <KeyTable label={path} rows={keys.slice(0, KEYS_SHOWN_MAX).map(rowOf)} />
       {keys.length > KEYS_SHOWN_MAX && (
         <p class="quiet">And {formatInteger(keys.length - KEYS_SHOWN_MAX)} more keys.</p>
       )}
@@ -68,7 +55,7 @@ function FirstSetting({ path }: { readonly path: string }) {
     event.preventDefault()
     const fields = new FormData(event.currentTarget as HTMLFormElement)
     const names = segmentsOf(String(fields.get('name')).trim())
-    const key = names.reduce(childOf, path)
+    const key = names.reduce(joinKey, path)
     const write = () => putKey(cluster.value, key, { value: String(fields.get('value')), prevExist: 'false' })
     const problem =
       validatePath(names.length === 0 ? '' : key) ?? (await write().then(() => undefined, describeWriteFailure))

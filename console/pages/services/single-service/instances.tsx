@@ -1,5 +1,7 @@
 /** Lists the instances of one service, reusing the rows and the detail panel of the Services page. */
+
 import { useSignal } from '@preact/signals'
+import { setting } from '../../../parts/hooks.ts'
 import { multiColumnRowHeight, VirtualList } from '../../../parts/virtual-list.tsx'
 import { InstanceDetail } from '../detail.tsx'
 import { noInstancesText, RECORDS_DENIED_TEXT } from '../lines.ts'
@@ -20,9 +22,6 @@ export function Instances({
   const instances = service?.instances ?? []
   const current = instances.find(({ id }) => id === selected.value?.id)
   const errorMessage = sync.errorMessage.value || (sync.loaded?.hidden.isDenied && RECORDS_DENIED_TEXT)
-  const choose = (instance?: InstanceView) => () => {
-    selected.value = instance
-  }
   return (
     <section class="service-part" aria-label="Instances">
       <div class="sums">
@@ -41,7 +40,14 @@ export function Instances({
               label="Instances"
               renderRow={(at) => {
                 const one = instances[at] as InstanceView
-                return <InstanceRow key={one.id} instance={one} isSelected={one === current} onSelect={choose(one)} />
+                return (
+                  <InstanceRow
+                    key={one.id}
+                    instance={one}
+                    isSelected={one === current}
+                    onSelect={setting(selected, one)}
+                  />
+                )
               }}
             />
           </div>
@@ -51,7 +57,7 @@ export function Instances({
               sync={sync}
               selected={selected.value}
               current={current}
-              onClose={choose()}
+              onClose={setting(selected, undefined)}
             />
           )}
         </div>

@@ -10,13 +10,14 @@ import { rolloutsOf } from '../../../../src/attention/since-good.ts'
 import { cohortsInListing, ROLLOUTS_DIR, type Version } from '../../../../src/rollout/records.ts'
 import { shortId } from '../../../../src/rollout/status.ts'
 import { formatDateTime } from '../../../format.ts'
+import { setting } from '../../../parts/hooks.ts'
+import { useSubtree } from '../../../parts/use-poll.ts'
 import { routeSegments } from '../../../state.ts'
 import { AttentionEntry } from '../../cluster/attention.tsx'
 import { RolloutCards } from '../../rollouts/cards.tsx'
 import { useServices } from '../use-services.ts'
 import { Configuration } from './configuration.tsx'
 import { Instances } from './instances.tsx'
-import { useSubtree } from './use-subtree.ts'
 
 /** Further paths appear only as links in the rollout's card. */
 const PATHS_SHOWN_MAX = 8
@@ -30,7 +31,7 @@ function ServiceOverview({ name }: { readonly name: string }) {
   const { sync, entries } = useServices(SERVICES_DIR, name)
   const group = groupOfService(name)
   const service = entries.find((entry) => entry.name === name || (entry.isWorker && entry.name === group))
-  const { node, errorMessage } = useSubtree(`${ROLLOUTS_DIR}/${group}/`)
+  const { value: node, problem: errorMessage } = useSubtree(`${ROLLOUTS_DIR}/${group}/`)
   const cohorts = cohortsInListing(node ?? {})
   const rollouts = rolloutsOf(cohorts)
   const statuses = rollouts.map(({ status }) => status)
@@ -80,14 +81,11 @@ function ServiceOverview({ name }: { readonly name: string }) {
 /** Only a rollout group tells which keys a service reads. A guess is shown on request, so that it is not taken for a fact. */
 function DefaultConfiguration({ name }: { readonly name: string }) {
   const isOpen = useSignal(false)
-  const open = (): void => {
-    isOpen.value = true
-  }
   return (
     <>
       <p class="quiet">
         The keys that it reads are not known.{' '}
-        <button type="button" hidden={isOpen.value} onClick={open}>
+        <button type="button" hidden={isOpen.value} onClick={setting(isOpen, true)}>
           Show or add settings at the default path
         </button>
       </p>

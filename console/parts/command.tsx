@@ -1,15 +1,20 @@
-/** Shows a command line with a button that copies it. */
+/** Shows a shell command of one or more lines, with a button that copies it. */
 import { useSignal } from '@preact/signals'
-import { Fragment } from 'preact'
 import { useRef } from 'preact/hooks'
-import { commandLine } from '../../../src/platform/shell-words.ts'
+import { commandLine } from '../../src/platform/shell-words.ts'
 
-export function CopyableCommand({ words }: { readonly words: readonly string[] }) {
+export function CommandBox({
+  label = 'Command line',
+  lines,
+}: {
+  readonly label?: string
+  readonly lines: readonly (readonly string[])[]
+}) {
   const text = useRef<HTMLElement>(null)
   const statusText = useSignal('')
   const copy = async (): Promise<void> => {
     try {
-      await navigator.clipboard.writeText(commandLine(words))
+      await navigator.clipboard.writeText(text.current?.textContent ?? '')
       statusText.value = 'Copied'
     } catch {
       // The clipboard API is unavailable without TLS, so select the text for the user to copy.
@@ -19,14 +24,11 @@ export function CopyableCommand({ words }: { readonly words: readonly string[] }
   }
   return (
     <div class="command">
-      <code ref={text}>
-        {words.map((word, at) => (
+      <code ref={text} title={label}>
+        {lines.map((words, row) =>
           // Each argument gets its own span, so that lines wrap only between arguments.
-          <Fragment key={at}>
-            {at > 0 && ' '}
-            <span>{commandLine([word])}</span>
-          </Fragment>
-        ))}
+          words.map((word, at) => [at > 0 ? ' ' : row > 0 && ' \\\n  ', <span key={at}>{commandLine([word])}</span>]),
+        )}
       </code>
       <button type="button" onClick={copy}>
         Copy
