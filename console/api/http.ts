@@ -174,8 +174,6 @@ async function send(
 ): Promise<Response> {
   // A page of another origin cannot send this header, so the member uses it to recognize its console behind a proxy.
   const headers = new Headers({ 'X-Muster-Console': '1' })
-  // With this, a permission on a directory and its keys covers a recursive request, as it does for the command.
-  if (login) headers.set('X-Muster-Login', 'explain')
   // Encode as UTF-8 first, because btoa accepts only bytes. The server decodes UTF-8.
   if (login !== undefined && login !== '') {
     headers.set('Authorization', `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(login)))}`)

@@ -21,11 +21,15 @@ export interface KeyEvent extends ChangeJson {
   readonly prevNode?: KeyNode
 }
 
-/** Builds the API path for a key. Each path segment is escaped. */
+/**
+ * Builds the API path for a key. Each path segment is escaped.
+ *
+ * A recursive request gets a trailing slash, because a pattern such as `/services/*` covers `/services/` but not `/services`.
+ */
 export function keyPath(key: string, query: Readonly<Record<string, string>> = {}): string {
-  const path = key.split('/').map(encodeURIComponent).join('/')
+  const path = ('recursive' in query ? key.replace(/\/?$/, '/') : key).split('/').map(encodeURIComponent).join('/')
   const queryString = new URLSearchParams(query).toString()
-  return `v2/keys${path === '/' ? '/' : path}${queryString === '' ? '' : `?${queryString}`}`
+  return `v2/keys${path}${queryString === '' ? '' : `?${queryString}`}`
 }
 
 /** Reads a key or directory. Also returns the store index of the read, from which a watch can continue without a gap. */

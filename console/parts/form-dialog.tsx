@@ -39,7 +39,7 @@ export function FormDialog({ title, submitLabel, isDangerous = false, submit, on
   }
   return (
     <Dialog title={title} onClose={onClose}>
-      <form class="people-form" onSubmit={send}>
+      <form onSubmit={send}>
         {children}
         {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
         <DialogButtons

@@ -25,7 +25,7 @@ export function KeyTable({ label, rows }: { readonly label: string; readonly row
             <th scope="row">
               <div class="clipped">
                 <a href={hrefOf('keys', segmentsOf(key))}>
-                  <bdi>{name}</bdi>
+                  <bdi>{name.split(/(?<=\/)/).map((part, at) => [at > 0 && <wbr key={at} />, part])}</bdi>
                 </a>{' '}
                 {hasTtl && <span class="tag">TTL</span>}
               </div>

@@ -1,7 +1,7 @@
 /**
  * Tests every page against a busy cluster at desktop, tablet and phone widths, and takes the screenshots for `docs/console.md`.
  *
- * `UPDATE_PICTURES=yes npx vitest run console/pictures` retakes the screenshots, which needs five minutes to fill the charts.
+ * `UPDATE_PICTURES=yes npx vitest run console/pictures` retakes the screenshots.
  * `PICTURES_DIR=FOLDER` saves every page at every width, light and dark, in that folder for manual review.
  */
 import { readFileSync } from 'node:fs'
@@ -17,8 +17,6 @@ import { ask } from './users-rig.ts'
 
 const UPDATED = process.env['UPDATE_PICTURES'] === 'yes'
 const FOLDER = process.env['PICTURES_DIR']
-/** Of the charts, 5 s each. */
-const SAMPLES = UPDATED ? 60 : 1
 const PHONE = { width: 360, height: 760 }
 const TABLET = { width: 820, height: 900 }
 const DESKTOP = { width: 1280, height: 760 }
@@ -28,7 +26,7 @@ const PAGES = [
   ['cluster', 'cluster', 'The rollout of web has stopped'],
   ['directory', 'keys/config/checkout', 'postgres://db1'],
   ['keys', 'keys/config/checkout/limits.json', 'perSecond'],
-  ['services', 'services', '10.0.1.2:8080'],
+  ['services', 'services', '10.0.4.1:8080'],
   ['service', 'service/web', '10.0.4.1:8080'],
   ['rollouts', 'rollouts', 'the program exited with status 3'],
   ['live', 'live', 'products-8'],
@@ -56,7 +54,7 @@ const INSTANCES = [
 ] as const
 
 test('every page fits every screen width and shows the content described in the manual', {
-  timeout: 600_000,
+  timeout: 180_000,
 }, async () => {
   const cluster = await startCluster({ members: 3 })
   const [url = ''] = cluster.urls
@@ -69,7 +67,8 @@ test('every page fits every screen width and shows the content described in the 
   await page.getByText('Writes per second').first().waitFor()
   for (const [name, address, text] of PAGES) {
     await page.goto(`${url}/muster/console/#/${address}`)
-    if (name === 'services') await page.getByText('3 deregistered, 13 registered').waitFor()
+    if (name === 'services') await page.getByText('1 expired, 2 deregistered, 13 registered').waitFor()
+    if (name === 'services') await page.getByText('1 rollout stopped').waitFor()
     if (name === 'service') await page.getByText('db1.internal').waitFor()
     if (name === 'rollouts') await page.getByText('a larger pool').waitFor()
     await atEveryWidth(page, name, page.getByText(text).first())
@@ -98,6 +97,8 @@ test('every page fits every screen width and shows the content described in the 
 
   // What these pages say is tested in failures.test.ts.
   if (!UPDATED && FOLDER === undefined) return
+  await page.goto(`${url}/muster/console/#/services`)
+  await page.getByText('1 rollout stopped').waitFor()
   await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
   await atEveryWidth(page, 'stale', page.getByText('This page may be out of date'))
   await page.goto(`${url}/muster/console/#/cluster`)
@@ -129,23 +130,18 @@ async function atEveryWidth(page: Page, name: string, wanted: Locator): Promise<
   }
 }
 
-/** Reads and writes until the charts have their samples. */
+/** Reads and writes until every member has a sample for the charts. */
 async function work({ client, urls }: Cluster): Promise<void> {
   const [url = ''] = urls
   await client.put(url, '/_load', { value: '' })
   const hasSamples = async (): Promise<boolean> => {
-    // Some more, and then fewer again, so that lines are lines.
-    const count = UPDATED ? 20 + Math.round(15 * Math.sin(performance.now() / 12_000)) : 1
-    for (let n = 0; n < count; n++) {
-      await client.put(urls[n % 3] ?? url, '/_load', { value: `${n}` })
-      for (const reader of urls.slice(n % 3)) await client.get(reader, '/_load')
-    }
+    for (const each of urls) await Promise.all([client.put(each, '/_load', { value: '' }), client.get(each, '/_load')])
     const { members } = (await client.json(url, '/muster/v1/cluster?since=1')) as {
       readonly members: { figures?: { values: { writes: unknown[] } } }[]
     }
-    return members.every(({ figures }) => (figures?.values.writes.length ?? 0) >= SAMPLES)
+    return members.every(({ figures }) => (figures?.values.writes.length ?? 0) >= 1)
   }
-  await eventually('metrics for the charts', hasSamples, 500_000)
+  await eventually('metrics for the charts', hasSamples)
 }
 
 async function stopRollout(cluster: Cluster): Promise<void> {

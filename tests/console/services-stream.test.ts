@@ -14,7 +14,7 @@ import { crash, instanceOf, keysOf, line, register, serviceRows, startMember, st
 const EVENTS = /\/muster\/v1\/events\?/
 
 test('a limited user sees each change of 200 services through the stream, without reading them again', async () => {
-  const { url, as } = await startWithUsersOn(['/services*'])
+  const { url, as } = await startWithUsersOn(['/services/*'])
   const root = as('root:r')
   await root.txn({ changes: Array.from({ length: 200 }, (_, n) => keysOf(instanceOf(`s${100 + n}`))).flat() })
   await root.set('/services/s299/_drain/gone', '')

@@ -81,10 +81,9 @@ export async function followHistory(
     if (!isUnsupported(error)) throw error
     const selected = session.selected.value
     const node = selected.kind === 'found' ? selected.node : undefined
-    const watched = node?.dir === true && path !== '/' ? `${path}/` : path
     replayStartIndex = await replayHistory(
       session.cluster,
-      watched,
+      path,
       signal,
       add,
       node?.dir === true ? undefined : node?.modifiedIndex,

@@ -214,7 +214,7 @@ export class KeysSession {
   }
 
   #follow(top: string, index: number): void {
-    followKeys(this.cluster, top === '/' ? top : `${top}/`, {
+    followKeys(this.cluster, top, {
       fromIndex: index + 1,
       signal: this.#treeWatch.signal,
       onEvent: (event) => this.#handleEvent(event),

@@ -43,8 +43,7 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
     if (!(error instanceof HttpApiError) || ![401, 403, 404, 503].includes(error.status) || error.code !== 0)
       throw error
   }
-  // Add a trailing slash, because most users have permissions only for the paths below a directory.
-  const response = await fetchApi(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
+  const response = await fetchApi(cluster, keyPath(path, { recursive: 'true' }), { signal })
   const listing = await readListing(response, path)
   const directories = [path, ...directoriesOf(listing.nodes).map(({ key }) => key)].slice(0, SHAPE_LOOKUPS_MAX)
   const hidden = await readHiddenDocumentKeys(cluster, directories, signal)

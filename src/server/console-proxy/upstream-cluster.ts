@@ -28,7 +28,7 @@ const FAILURE_WAIT_MS = 5_000
 /** The timeout of a health probe, and the interval between probes. The members may be far away. */
 const PROBE_MS = 3_000
 /** Excludes cookies, which a browser sends to every port of a host, and headers that reveal the user's location. */
-const FORWARDED_HEADERS = new Set(['accept', 'authorization', 'content-type', 'content-length', 'x-muster-login'])
+const FORWARDED_HEADERS = new Set(['accept', 'authorization', 'content-type', 'content-length'])
 
 export class UpstreamCluster {
   readonly #endpoints: EndpointSelector
