@@ -8,7 +8,7 @@ import { type ClusterTarget, fetchJson, HttpApiError } from './http.ts'
 import type { KeyEvent } from './keys.ts'
 
 /** The maximum number of changes in one transaction. */
-export const CHANGES_MAX = 10_000
+const CHANGES_MAX = 10_000
 const UPGRADE_REQUIRED = 600
 
 export interface HistoryResponse {

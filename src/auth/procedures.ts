@@ -140,6 +140,15 @@ export function membersWithOpenPeerPort(members: readonly PeerPortInfo[]): reado
     .map(({ id, name }) => name || id)
 }
 
+/** Whether these peer URLs would be the first through which a client can bypass authentication. */
+export function opensFirstPeerPort(members: readonly PeerPortInfo[], peerURLs: readonly string[]): boolean {
+  const hasOpenPort = (some: readonly PeerPortInfo[]): boolean => membersWithOpenPeerPort(some).length > 0
+  return (
+    hasOpenPort([{ id: 'new', name: '', peerURLs }]) &&
+    !hasOpenPort(members.map(({ isPeerPortOpen: _, ...member }) => member))
+  )
+}
+
 async function revokeFromAll(client: AuthClient, role: string): Promise<readonly string[]> {
   const { users } = (await client.request('GET', ['users'])) as {
     readonly users?: readonly { readonly user: string; readonly roles?: readonly { role: string }[] | null }[] | null

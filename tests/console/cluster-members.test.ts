@@ -1,12 +1,13 @@
 /** Tests adding and removing members on the Cluster page. The commands that it prints are run as they are. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { logIn, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
 import { initCluster, seatOf } from '../support/init-cluster.ts'
 import { openShell } from '../support/page-shell.ts'
+import { startWithUsers } from './users-rig.ts'
 
 function press(within: Page | Locator, name: string): Promise<void> {
   return within.getByRole('button', { name, exact: true }).click()
@@ -110,4 +111,19 @@ test('Remove refuses to stop writes, and leads to another console after it remov
   await dialog.getByText(`${serving.name} was removed.`).waitFor()
   const link = dialog.getByRole('link', { name: leader.name })
   expect(await link.getAttribute('href')).toBe(`${leader.url}/muster/console/`)
+})
+
+test('refuses the first peer URL without TLS on a cluster with logins, as muster member add does', async () => {
+  const { url } = await startWithUsers('r', 'a')
+  const page = await openConsole(url)
+  // Even if the check fails, the member must not learn this address.
+  await page.route('**/v2/members', (route) => route.abort())
+  await press(page, 'Log in')
+  await logIn(page, 'root', 'r')
+  await page.getByRole('button', { name: 'root · log out' }).waitFor()
+  await press(page, 'Add a member')
+  await page.getByLabel('Name').fill('m2')
+  await page.getByLabel('Peer URL').fill('http://m2.test:2380')
+  await press(page.getByRole('dialog'), 'Add')
+  await page.getByText('could bypass the logins').waitFor()
 })

@@ -72,10 +72,10 @@ test('every source file is used', () => {
 
 test('every exported function, class and constant is imported somewhere', () => {
   const imported = new Set<string>()
-  for (const file of sources(...EVERYTHING)) {
+  for (const file of sources(...EVERYTHING, 'console')) {
     for (const { target, names } of file.imports) for (const name of names) imported.add(`${target} ${name}`)
   }
-  const unused = sources('src').flatMap((file) => {
+  const unused = sources('src', 'console').flatMap((file) => {
     if (imported.has(`${file.path} *`)) return []
     return valueExports(file)
       .filter((name) => !imported.has(`${file.path} ${name}`))

@@ -50,7 +50,7 @@ export function listFiles(folder: string, suffix = '.ts'): readonly string[] {
 
 /** Every file of the given folders, parsed once per test run. */
 export function sources(...folders: readonly string[]): readonly SourceFile[] {
-  return folders.flatMap((folder) => listFiles(folder)).map(source)
+  return folders.flatMap((folder) => [...listFiles(folder), ...listFiles(folder, '.tsx')]).map(source)
 }
 
 export function source(path: string): SourceFile {
@@ -62,7 +62,9 @@ export function source(path: string): SourceFile {
 }
 
 export function parse(path: string, text: string): SourceFile {
-  const body = (parseAst(text, { lang: 'ts', sourceType: 'module' }) as unknown as { body: AstNode[] }).body
+  const body = (
+    parseAst(text, { lang: path.endsWith('x') ? 'tsx' : 'ts', sourceType: 'module' }) as unknown as { body: AstNode[] }
+  ).body
   return { path, text, body, imports: importsOf(path, body) }
 }
 

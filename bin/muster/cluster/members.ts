@@ -2,7 +2,7 @@
  * `muster member`: lists and changes the members of the cluster, as etcdctl does. `promote` and `--wait` are muster's additions.
  */
 import type { Command } from 'commander'
-import { membersWithOpenPeerPort } from '../../../src/auth/procedures.ts'
+import { opensFirstPeerPort } from '../../../src/auth/procedures.ts'
 import {
   defaultClientUrl,
   initAddCommand,
@@ -178,8 +178,7 @@ async function refuseFirstOpenPeerPort(
   peerURLs: readonly string[],
 ): Promise<void> {
   if (cmd.opts()['allowOpenPeerPort'] === true) return
-  if (membersWithOpenPeerPort([{ id: 'new', name: '', peerURLs }]).length === 0) return
-  if (membersWithOpenPeerPort(await membersOf(cluster)).length > 0) return
+  if (!opensFirstPeerPort(await membersOf(cluster), peerURLs)) return
   const { status, text } = await cluster.send({ method: 'GET', target: '/v2/auth/enable' }).catch((error: unknown) => {
     throw adminCommandError(error)
   })

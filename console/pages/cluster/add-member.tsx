@@ -4,6 +4,7 @@
  */
 
 import { signal, useSignal } from '@preact/signals'
+import { opensFirstPeerPort } from '../../../src/auth/procedures.ts'
 import {
   defaultClientUrl,
   hasPeerAddress,
@@ -19,8 +20,12 @@ import { CommandBox } from '../../parts/command.tsx'
 import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { boundTo } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { hasAuth } from '../../permissions.ts'
 import { cluster } from '../../state.ts'
 import { type DialogStep, type MembershipDialogProps, runChange } from './membership-dialogs.tsx'
+
+const OPEN_PORT_MESSAGE =
+  'Any client that reaches a peer URL without TLS could bypass the logins. Use https with peer certificates. Behind a firewall, use muster member add --allow-open-peer-port.'
 
 /** The cluster learns a member's name and client URL only when it starts. For any member but the last, the dialog asks for them again. */
 const lastEntered = signal<NewMember | undefined>(undefined)
@@ -46,6 +51,8 @@ export function AddMemberDialog({ report, member, onClose }: MembershipDialogPro
     void runChange(step, async () => {
       const problem = newMemberProblem(report, wanted)
       if (problem !== undefined) throw new RangeError(problem)
+      if (isAdding && hasAuth.value && opensFirstPeerPort(report.members, wanted.peerURLs))
+        throw new RangeError(OPEN_PORT_MESSAGE)
       const { peerURLs } = isAdding ? await addMember(cluster.value, peerUrl.value) : wanted
       lastEntered.value = { ...wanted, peerURLs }
     })
