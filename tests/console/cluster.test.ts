@@ -143,7 +143,8 @@ test('a background tab stops polling, and polls immediately when it becomes visi
   await page.reload()
   await summary(page).waitFor()
   asked = 0
-  await eventually('questions while it is looked at', () => minute().then(() => asked > 1))
+  // A longer step would let a request time out before it is sent.
+  await eventually('questions while it is looked at', () => page.clock.runFor(500).then(() => asked > 1))
 
   await turn('hidden')
   await minute()

@@ -60,9 +60,8 @@ test('on a member that streams no hidden keys, as 1.3.0, records and past crashe
   await line(page, /dead-1 crashed .*status 7/).waitFor()
   await crash(client, 'dying')
   await register(client, instanceOf('slow', { status: 'warning' }))
-  await page.clock.fastForward(30_000)
   await expect
-    .poll(() => serviceRows(page))
+    .poll(() => page.clock.fastForward(2000).then(() => serviceRows(page)))
     .toEqual(['dead | down | no instances', 'dying | down | 1 critical', 'slow | 1 warning', 'retired | no instances'])
 })
 
