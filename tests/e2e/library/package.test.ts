@@ -103,6 +103,7 @@ test('importing the client loads no server code, and no dependencies other than 
     'sleeper',
     'coded-error',
     'text-file',
+    'decode-text',
     'heap-scaling',
     'dns-cache',
     'subnet',
