@@ -160,7 +160,7 @@ export async function followKeys(cluster: ClusterTarget, path: string, options: 
   }
 }
 
-/** The position that a majority confirms. Whoever may watch a directory may also read it with a trailing slash. */
+/** The store's position from a linearizable read. The trailing slash makes the permission for the watch cover this read too. */
 async function readQuorumPosition(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Position> {
   try {
     const response = await fetchApi(cluster, keyPath(path.replace(/\/?$/, '/'), { quorum: 'true' }), { signal })

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { logIn, openConsole } from '../support/browser.ts'
 import { NODE } from '../support/child.ts'
 import { clusterOfFile } from '../support/cluster.ts'
 import { MUSTER } from '../support/commands.ts'
@@ -19,6 +19,7 @@ import {
   startMove,
   storeAt,
 } from './keys-rig.ts'
+import { startWithUsers } from './users-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 const url = () => cluster().urls[0] ?? ''
@@ -258,3 +259,23 @@ test.skipIf(!isEtcdInstalled())(
     expect(await read('/moved/deep/_hidden')).toEqual({ '/moved/deep/_hidden': 'h' })
   },
 )
+
+test('Import does not make protected keys public unless the user allows it', async () => {
+  const source = await openConsole((await startWithUsers('r', 'a')).url, '#/keys/services')
+  await logIn(source, 'root', 'r')
+  const file = await exportText(source)
+  // On the same cluster the keys stay protected.
+  await (await startImport(source, file)).getByRole('button', { name: 'Import 1 key' }).click()
+  await source.getByText('1 key had that value').waitFor()
+
+  const dialog = await startImport(await openKey('/'), file)
+  await dialog.getByLabel('Import into').fill('/exposed')
+  await press(dialog, 'Import 1 key')
+  await dialog
+    .getByText('Nothing was imported: the source protects these keys, but anybody may read /exposed/*')
+    .waitFor()
+  expect(await store().read('/exposed')).toEqual({})
+  await dialog.getByLabel('Import even if guests can read the keys').check()
+  await press(dialog, 'Import 1 key')
+  await dialog.getByText(/^Wrote 1 key/).waitFor()
+})

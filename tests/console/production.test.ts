@@ -66,7 +66,10 @@ test('through a failover behind nginx, a limited user loses nothing and sees wha
   await confirmDelete(keys, 'shop')
   await press(keys, 'Delete')
   await keys.waitForURL(/#\/keys\/config$/)
-  await (await startImport(keys, file)).getByRole('button', { name: /^Import/ }).click()
+  const dialog = await startImport(keys, file)
+  // Only root can read what guests may do, so the console assumes the worst.
+  await dialog.getByLabel('Import even if guests').check()
+  await dialog.getByRole('button', { name: /^Import/ }).click()
   await keys.getByText(/^Wrote/).waitFor()
   const [lease, cache] = await Promise.all(['lease', 'cache'].map((name) => client.peek(`/config/shop/${name}`)))
   expect([lease?.value, ...[lease, cache].map((node) => Math.round((node?.ttlSeconds ?? 0) / 3600))]).toEqual([

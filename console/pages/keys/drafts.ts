@@ -12,7 +12,7 @@ export interface ValueDraft {
   readonly ttl: TtlChoice
   /** The version that the user has seen and wants to replace, or undefined if the key did not exist. */
   readonly base: KeyNode | undefined
-  /** Whether somebody else wrote `base` during the edit, so that the editor shows both versions. */
+  /** Whether another client wrote `base` during the edit, so that the editor shows both versions. */
   readonly isComparing: boolean
 }
 

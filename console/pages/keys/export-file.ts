@@ -2,7 +2,7 @@
 
 import { consoleEntry } from '../../../src/agents/apply/console-entry.ts'
 import { TransferError } from '../../../src/agents/transfer/errors.ts'
-import { ALL_KEYS, type GuestAccess, guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
+import { ALL_KEYS, assertNoExposure, type GuestAccess, guestAccessOf } from '../../../src/agents/transfer/exposure.ts'
 import { ExportBody, ExportChecker, NodePlacer } from '../../../src/agents/transfer/file-content.ts'
 import { type ExportHeader, footerLine, headerLine } from '../../../src/agents/transfer/file-format.ts'
 import { PathMap, type TreeNode } from '../../../src/agents/transfer/tree.ts'
@@ -34,7 +34,24 @@ export async function exportDirectory(cluster: ClusterTarget, prefix: string) {
   return { text: headerLine(header) + lines.join('') + footerLine(body.footer), nodes, includesHiddenKeys }
 }
 
-/** The file records what guests may read, so that `muster import` does not make protected keys public. */
+/** Whether guests could not read all keys where the file came from. A file of release 1.x does not say. */
+export function isProtected({ header }: ExportFile): boolean {
+  return header !== undefined && header.guestRead?.includes('*') !== true
+}
+
+/** @throws Error if guests could read keys at `to` that they could not read where the file came from. */
+export async function refuseExposure(cluster: ClusterTarget, file: ExportFile, to: string): Promise<void> {
+  if (file.header === undefined || !isProtected(file)) return
+  const { guestRead } = await readGuestAccess(cluster)
+  try {
+    assertNoExposure(file.header.guestRead, guestRead, new PathMap(file.header.prefix, to))
+  } catch (error) {
+    const reason = messageOf(error).replace('give --allow-public', 'tick “Import even if guests can read the keys”')
+    throw new Error(`Nothing was imported: ${reason}.`)
+  }
+}
+
+/** The file records what guests may read, so that an import does not make protected keys public. */
 async function readGuestAccess(cluster: ClusterTarget): Promise<GuestAccess> {
   const enabled = await isAuthEnabled(cluster)
   if (!enabled || loginOf(cluster) === undefined) return { auth: enabled, guestRead: ALL_KEYS }

@@ -5,7 +5,7 @@ import { useRef } from 'preact/hooks'
 import { describeError } from '../../api/messages.ts'
 import { boundTo, VERBATIM } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { type ExportFile, placeNodes, readExportFile } from './export-file.ts'
+import { type ExportFile, isProtected, placeNodes, readExportFile, refuseExposure } from './export-file.ts'
 import { importFile } from './import.ts'
 import type { Job } from './job.ts'
 import { JobDialog, PathList } from './job-dialog.tsx'
@@ -19,6 +19,7 @@ export function ImportDialog({ session, directory, onClose }: KeyDialogProps) {
   const fileError = useSignal('')
   const destination = useSignal(directory)
   const replaces = useRef<HTMLInputElement>(null)
+  const allowsPublic = useRef<HTMLInputElement>(null)
   const choose = async (file: File | undefined): Promise<void> => {
     chosen.value = undefined
     fileError.value = ''
@@ -40,8 +41,11 @@ export function ImportDialog({ session, directory, onClose }: KeyDialogProps) {
     disabled: file === undefined || problem !== undefined,
     children: keys === 0 ? 'Import' : `Import ${plural(keys, 'key', 'keys')}`,
   }
-  const work = async (job: Job) =>
-    file && importFile(session.cluster, job, file, to, replaces.current?.checked === true)
+  const work = async (job: Job) => {
+    if (file === undefined) return undefined
+    if (allowsPublic.current?.checked !== true) await refuseExposure(session.cluster, file, to)
+    return importFile(session.cluster, job, file, to, replaces.current?.checked === true)
+  }
   return (
     <JobDialog title="Import keys" onClose={onClose} work={work} button={button}>
       <label>
@@ -75,6 +79,12 @@ export function ImportDialog({ session, directory, onClose }: KeyDialogProps) {
         <input type="checkbox" ref={replaces} />
         Replace values that differ, and their TTLs
       </label>
+      {file !== undefined && isProtected(file) && (
+        <label class="check">
+          <input type="checkbox" ref={allowsPublic} />
+          Import even if guests can read the keys
+        </label>
+      )}
       {problem && <Notice kind="bad">{problem}</Notice>}
     </JobDialog>
   )

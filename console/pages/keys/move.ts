@@ -52,7 +52,7 @@ export async function move(cluster: ClusterTarget, job: Job, source: KeyNode, to
     const copy = copies.get(node) as KeyNode
     const [original, found] = await Promise.all([node, copy].map((each) => lookUp(cluster, each, job.signal)))
     if (original === 'missing') {
-      // What somebody has deleted meanwhile must not come back at the new path.
+      // A key that another client has deleted must not come back at the new path.
       if ((await deleteExactly(cluster, copy)) !== 'kept') gone.push(node.key)
       return
     }

@@ -6,7 +6,7 @@
 import type { TxnSet } from '../../../src/client/keys/changes.ts'
 import { parentOf } from '../../../src/document/node.ts'
 import { decodeShape, hiddenPaths, shapeKey } from '../../../src/document/shape.ts'
-import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError } from '../../api/http.ts'
+import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError, positionOf } from '../../api/http.ts'
 import { type KeyNode, keyPath } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
@@ -54,7 +54,7 @@ async function readListing(response: Response, path: string) {
   const takenAtMs = Date.now()
   const node = await readNode(response, path)
   const { nodes: _children, ...top } = node
-  const index = Number(response.headers.get('X-Etcd-Index'))
+  const index = positionOf(response).index
   return { top, nodes: flatten(node), index, takenAtMs, clusterId: response.headers.get('X-Etcd-Cluster-Id') ?? '' }
 }
 

@@ -49,7 +49,7 @@ export function RolloutCards({ rollouts }: { readonly rollouts: readonly Rollout
     },
     [currentCluster, loginVersion.value, refused.map(idOf).join(), report],
   )
-  // The dialog closes if somebody else ends the stop, because the last good version may then be a newer one.
+  // The dialog closes if the rollout resumes meanwhile, because the last good version may then be a newer one.
   const { status, refused: scope } = refused.find((rollout) => scopeIdOf(rollout) === openScopeId) ?? {}
   useEffect(() => (scope === undefined ? setOpenScopeId('') : undefined), [scope === undefined])
   const rankOf = (rollout: Rollout): number => Object.keys(CONDITION_TONES).indexOf(conditionOf(rollout.status))

@@ -194,6 +194,7 @@ function formatOf(path: string): FileFormat {
     FORMATS.find((one) => one === (extension === 'yml' ? 'yaml' : extension)) ??
     (/^\.env(\.|$)/.test(name) ? 'env' : undefined)
   if (format !== undefined) return format
+  if (extension === 'jsonl') throw new LineError(undefined, 'if this is an export, read it with muster import')
   throw new LineError(
     undefined,
     `its extension does not name a format; give --format with one of ${FORMATS.join(', ')}`,
