@@ -10,6 +10,7 @@ import { asPlainUser } from '../support/plain-user.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { command } from '../support/store-rig.ts'
 import { DiskRig } from './disk-rig.ts'
+import { tearManifest } from './torn-manifest.ts'
 
 async function open(directory: string): Promise<Database> {
   const disk = await Database.open(directory)
@@ -181,6 +182,14 @@ describe.each([
     const { disk, store } = await start(directory)
     expect([store.tree.find('/a')?.value, disk.needsRepair]).toEqual(['1', folder === KEYS])
   })
+})
+
+test.each(['db', KEYS])('a MANIFEST that a kill has torn causes no data loss in %s', async (folder) => {
+  const directory = await written()
+  await tearManifest(join(directory, folder))
+  const { disk, store } = await start(directory)
+  expect(['/a', '/b'].map((key) => store.tree.find(key)?.value)).toEqual(['1', '1'])
+  expect(disk.needsRepair).toBe(folder === KEYS)
 })
 
 describe('a corrupted table file', () => {

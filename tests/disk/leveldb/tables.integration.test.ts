@@ -13,21 +13,26 @@ import { NODE } from '../../support/child.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 import { sized } from '../../support/search.ts'
 import { openSmallLevel } from '../../support/small-level.ts'
+import { tearManifest } from '../torn-manifest.ts'
 
 type Entry = readonly [key: Buffer, value: Buffer]
 
 /** Reads what a killed process left, from its files and then through LevelDB. */
-async function compare(directory: string): Promise<{ readonly runs: number; readonly tables: number }> {
+async function compare(directory: string): Promise<{ runs: number; tables: number; isTorn: boolean }> {
   const place = { directory, folder: 'db' }
-  expect(await checkFiles(place, false)).toEqual({ isNew: false, repairs: [] })
+  const names = await namesIn(place)
+  const current = (await readCurrent(place, names)) ?? ''
+  const { manifest, tornAt } = await readManifestFile(place, current)
+  // Every batch was awaited, so the kill can tear only the record that a compaction is adding to the MANIFEST.
+  const isTorn = tornAt !== undefined
+  const repairs = isTorn ? [{ kind: 'truncateManifest', manifest: current, at: tornAt }] : []
+  expect(await checkFiles(place, false)).toEqual({ isNew: false, repairs })
   const scanned: Entry[] = []
   const flaw = await readLevelDb(place, (rows, from, to) => {
     for (let at = from; at < to; at += 1)
       scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
   })
-  expect(flaw).toBeUndefined()
-  const names = await namesIn(place)
-  const { manifest } = await readManifestFile(place, (await readCurrent(place, names)) ?? '')
+  expect(flaw?.file).toBe(isTorn ? join('db', current) : undefined)
   const runs = runsOf(place, manifest, names)
   const db = await openSmallLevel(directory)
   try {
@@ -39,7 +44,7 @@ async function compare(directory: string): Promise<{ readonly runs: number; read
       return !key.equals(scannedKey) || !value.equals(scannedValue)
     })
     expect(differs).toBe(-1)
-    return { runs: runs.length, tables: Math.max(...runs.map((tables) => tables.length)) }
+    return { runs: runs.length, tables: Math.max(...runs.map((tables) => tables.length)), isTorn }
   } finally {
     await db.close()
   }
@@ -52,10 +57,13 @@ test('reading the table files directly matches LevelDB after the writing process
     fc.property(fc.tuple(fc.nat(), fc.nat()), async (seeds) => {
       const directory = await scratchDir()
       await mkdir(join(directory, 'db'))
-      for (const seed of seeds) {
+      for (const [round, seed] of seeds.entries()) {
         const writer = startChild(NODE, ['tests/support/table-writer.ts', directory, String(seed)])
         expect(await writer.exited, writer.stderr).toEqual({ code: null, signal: 'SIGKILL' })
-        const { runs, tables } = await compare(directory)
+        // The kill itself tears the MANIFEST only about once in a hundred runs.
+        if (round === 1) await tearManifest(join(directory, 'db'))
+        const { runs, tables, isTorn } = await compare(directory)
+        if (round === 1) expect(isTorn).toBe(true)
         mostRuns = Math.max(mostRuns, runs)
         mostTables = Math.max(mostTables, tables)
       }
