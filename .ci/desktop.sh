@@ -69,8 +69,8 @@ stage_test() {
   own_step "the README's curl lines work" walkthrough "${offline[@]}"
 
   served=$(served_so_far)
-  report=$desktop/report.json counted "${offline[@]}" npm test --
-  report=$desktop/report.json counted "${offline[@]}" npm exec --no -- vitest run --project integration
+  report=$desktop/results counted "${offline[@]}" npm test --
+  report=$desktop/results counted "${offline[@]}" npm exec --no -- vitest run --project integration
   own_step 'the tests have left that member alone' has_served_nobody_since "$served"
   kill $member && wait $member
 

@@ -55,22 +55,11 @@ own_step() {
 # counted COMMAND…: a command that ends in vitest. Everything is installed here, so a skipped test has failed.
 # $report names the file for its results, if it runs as another user.
 counted() {
-  local report=${report:-$reports/$BASHPID.json} status ok bad
+  local report=${report:-$reports/$BASHPID.results} status ok bad
   rm -f "$report"
-  limited "$@" --reporter=./tests/support/cost-reporter.ts --reporter=default --reporter=json "--outputFile.json=$report"
+  limited "$@" --reporter=./tests/support/{cost,gate}-reporter.ts --reporter=default "--outputFile=$report"
   status=$?
-  read -r ok bad < <(node -e '
-    const counts = [0, 0]
-    for (const file of JSON.parse(fs.readFileSync(process.argv[1], "utf8")).testResults) {
-      const unloaded = file.status === "failed" ? [{ status: "failed", fullName: "it did not load" }] : []
-      for (const { status, fullName, failureMessages } of file.assertionResults.length > 0 ? file.assertionResults : unloaded) {
-        counts[status === "passed" ? 0 : 1] += 1
-        const why = (failureMessages?.join("\n") || file.message || status).slice(0, 700)
-        if (status !== "passed") fs.appendFileSync(process.argv[2], `FAIL ${path.relative(".", file.name)}: ${fullName}\n${why}\n`)
-      }
-    }
-    console.log(counts.join(" "))
-  ' "$report" "$reports/failures")
+  { read -r ok bad && cat >>"$reports/failures"; } <"$report"
   echo "${ok:-0} ${bad:-0}" >>"$reports/counts"
   # An error outside any test, or a run that did not end.
   if [ "${bad:-0}" = 0 ] && [[ $status != 0 || ${ok:-0} = 0 ]]; then fail "$* (status $status)"; fi
