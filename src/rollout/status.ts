@@ -100,6 +100,17 @@ export function statusesOf(cohorts: readonly Cohort[]): readonly RolloutStatus[]
   })
 }
 
+/** The phase, unless it would reassure wrongly: a rollout is done even if the copies that have its version are unhealthy. */
+export function conditionOf({
+  phase,
+  updated,
+  copies,
+}: RolloutStatus): RolloutStatus['phase'] | 'degraded' | 'unhealthy' {
+  if (phase !== 'done') return phase
+  if (updated === 0) return 'unhealthy'
+  return updated < copies.length ? 'degraded' : 'done'
+}
+
 export function shortId(id: string): string {
   return id.slice(0, SHORT_ID_CHARS)
 }

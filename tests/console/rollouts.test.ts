@@ -1,11 +1,10 @@
 /** Tests the Rollouts page in a browser: its order, its search, and taking a stopped rollout back. */
 import { expect, test } from 'vitest'
-import type { Keys } from '../../src/client/keys/keys.ts'
 import { openConsole } from '../support/browser.ts'
 import { sets } from '../support/changes-rig.ts'
 import { clusterOfFile, startCluster } from '../support/cluster.ts'
 import { clientOf, patientClientOf } from '../support/odd-server.ts'
-import { stopRollout } from '../support/stopped-rollout.ts'
+import { finishRollout, stopRollout } from '../support/stopped-rollout.ts'
 import { ask, startWithUsers } from './users-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
@@ -24,18 +23,6 @@ test('a stopped rollout shows all changes since the last good version as text, a
   ])
   expect(await card.textContent()).not.toContain('newest author')
 })
-
-/** Writes the records of a finished rollout. @param reasons For each copy, why it is unhealthy. */
-async function finishRollout(client: Keys, group: string, ...reasons: readonly (string | undefined)[]): Promise<void> {
-  const version = { id: 'good', index: 1 }
-  const state = { paths: [`/config/${group}`], live: [], good: version, target: version, round: 1 }
-  await client.set(`/_rollouts/${group}/c/state`, JSON.stringify(state))
-  for (const [n, unhealthy] of reasons.entries())
-    await client.set(
-      `/_rollouts/${group}/c/copies/${n}`,
-      JSON.stringify({ name: `${group}-${n}`, runs: 'good', unhealthy }),
-    )
-}
 
 test('lists a stopped rollout first, never calls unhealthy copies done, and can be searched', async () => {
   const client = patientClientOf(cluster().urls)

@@ -16,7 +16,7 @@ import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { failureIn } from '../../../src/rollout/failure.ts'
 import { type ChangeInfo, type Cohort, phaseOf, type RolloutState, type Version } from '../../../src/rollout/records.ts'
-import { progressText, type RolloutStatus, shortId, statusOf } from '../../../src/rollout/status.ts'
+import { conditionOf, progressText, type RolloutStatus, shortId, statusOf } from '../../../src/rollout/status.ts'
 import { beginRound, combineTxns, type RolloutTxn, retryRound } from '../../../src/rollout/writes.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { formatTable } from '../cli/output.ts'
@@ -106,9 +106,9 @@ async function showStatus(client: ClusterClient, group: string | undefined, isJs
 }
 
 function formatStatus(status: RolloutStatus & { readonly sinceGood: SinceGood | undefined }): string {
-  const { group, paths, phase, target, good, failure, copies, sinceGood } = status
+  const { group, paths, target, good, failure, copies, sinceGood } = status
   const heading = [
-    `${group} (${paths.join(' ')}): ${phase}, ${progressText(status)}`,
+    `${group} (${paths.join(' ')}): ${conditionOf(status)}, ${progressText(status)}`,
     // The newest change need not be the one that has stopped the rollout, so its author is listed with the others.
     `  newest     ${sinceGood === undefined ? versionText(target) : shortId(target.id)}`,
     ...(good.id === target.id ? [] : [`  last good  ${versionText(good)}`]),

@@ -6,7 +6,7 @@ import { keysText, type Rollout, type SinceGood } from '../../../src/attention/s
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ChangeInfo, Version } from '../../../src/rollout/records.ts'
-import { type ParticipantStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
+import { conditionOf, type ParticipantStatus, progressText, shortId } from '../../../src/rollout/status.ts'
 import { formatDateTime, formatInteger, UNKNOWN_TEXT } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { mayWrite, mayWriteBelow } from '../../permissions.ts'
@@ -122,13 +122,6 @@ export function GroupCard({ rollout: { status, refused }, sinceGood, difference,
       )}
     </section>
   )
-}
-
-/** The phase, unless it would reassure wrongly: a rollout is done even if the copies that have its version are unhealthy. */
-export function conditionOf({ phase, updated, copies }: RolloutStatus): keyof typeof CONDITION_TONES {
-  if (phase !== 'done') return phase
-  if (updated === 0) return 'unhealthy'
-  return updated < copies.length ? 'degraded' : 'done'
 }
 
 function DifferenceView({ difference }: { readonly difference: Difference }) {

@@ -7,6 +7,7 @@ import { useSignal } from '@preact/signals'
 import { useMemo } from 'preact/hooks'
 import { type Rollout, rolloutsOf } from '../../../src/attention/since-good.ts'
 import { cohortsInListing, ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
+import { conditionOf } from '../../../src/rollout/status.ts'
 import { boundTo } from '../../parts/hooks.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { ReadablePaths } from '../../parts/readable-paths.tsx'
@@ -14,7 +15,6 @@ import { useSubtree } from '../../parts/use-poll.ts'
 import { readableGroups } from '../../permissions.ts'
 import { hrefOf, routeSegments } from '../../state.ts'
 import { RolloutCards } from './cards.tsx'
-import { conditionOf } from './group.tsx'
 
 export function RolloutsPage() {
   const [group = ''] = routeSegments.value

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { clusterOfFile } from '../../support/cluster.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
+import { finishRollout } from '../../support/stopped-rollout.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
@@ -20,6 +21,15 @@ test('env: a bad change stops at the canary, a new instance gets the last good v
   )
   expect(await rig.apply('two', '--wait')).toMatch(/3 of 3 copies.*exit 0/s)
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two', 'one two'])
+})
+
+test('rollout status does not call a finished rollout done while copies are unhealthy', async () => {
+  const { client, muster } = await startRolloutRig(cluster(), 'finished')
+  await finishRollout(client, 'finished-a', undefined)
+  await finishRollout(client, 'finished-b', undefined, 'its check fails')
+  await finishRollout(client, 'finished-c', 'its check fails')
+  const status = await muster('rollout', 'status')
+  expect(status.match(/(?<=^finished-.*\): )\w+/gm)).toEqual(['done', 'degraded', 'unhealthy'])
 })
 
 test('revert --group waits until the old value runs, and fails if it is rejected or overwritten', async () => {
