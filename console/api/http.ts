@@ -72,6 +72,51 @@ export class HttpApiError extends Error {
   }
 }
 
+/**
+ * A successful response. It does not expose the browser's body, whose errors are plain TypeErrors that no retry loop would recognize. A
+ * body that is cut off counts as no response.
+ */
+export class ApiResponse {
+  readonly status: number
+  readonly headers: Headers
+  readonly #response: Response
+  readonly #options: ApiRequestOptions
+
+  constructor(response: Response, options: ApiRequestOptions) {
+    this.status = response.status
+    this.headers = response.headers
+    this.#response = response
+    this.#options = options
+  }
+
+  json<T>(): Promise<T> {
+    return unlessDisconnected(this.#response.json(), this.#options)
+  }
+
+  text(): Promise<string> {
+    return unlessDisconnected(this.#response.text(), this.#options)
+  }
+
+  /** The text of the body as it arrives. Leaving the loop closes the connection. */
+  async *chunks(): AsyncGenerator<string> {
+    const reader = this.#response.body?.pipeThrough(new TextDecoderStream()).getReader()
+    try {
+      while (reader !== undefined) {
+        const { done, value } = await unlessDisconnected(reader.read(), this.#options)
+        if (done) return
+        yield value
+      }
+    } finally {
+      reader?.cancel().catch(() => {})
+    }
+  }
+
+  /** For a caller that needs only the headers, and so does not care whether the body is intact. */
+  discardBody(): void {
+    this.#response.body?.cancel().catch(() => {})
+  }
+}
+
 export interface ApiRequestOptions {
   readonly method?: string
   /** Sent as a form. */
@@ -96,10 +141,10 @@ export async function fetchApi(
   cluster: ClusterTarget,
   path: string,
   options: ApiRequestOptions = {},
-): Promise<Response> {
+): Promise<ApiResponse> {
   const login = options.login ?? loginOf(cluster)
   const response = await send(cluster, path, options, login)
-  if (response.ok) return response
+  if (response.ok) return new ApiResponse(response, options)
   if (isProxyLogin(response, options)) throw new HttpApiError(0, PROXY_LOGIN_MESSAGE)
   if (response.status !== UNAUTHORIZED) throw await errorOf(response, options)
   const mayPrompt = options.login === undefined && (login !== undefined || options.isOptional !== true)
@@ -112,7 +157,7 @@ export async function fetchApi(
 }
 
 /** The store index and the cluster id of a response. They are 0 and empty if it has none. */
-export function positionOf({ headers }: Response): Position {
+export function positionOf({ headers }: Pick<Response, 'headers'>): Position {
   // An emptied cluster keeps its id, but gets a new incarnation.
   const clusterId = headers.get(INCARNATION_HEADER) ?? headers.get('X-Etcd-Cluster-Id') ?? ''
   return { index: Number(headers.get('X-Etcd-Index')), clusterId }
@@ -157,8 +202,14 @@ function isProxyLogin({ type, status, headers }: Response, options: ApiRequestOp
   return headers.has('WWW-Authenticate') || (!isJson && options.method !== 'HEAD')
 }
 
-function noResponseError(options: ApiRequestOptions): HttpApiError {
-  return Object.assign(new HttpApiError(0, 'The server does not answer.'), { mayBeApplied: isWrite(options) })
+/** @throws HttpApiError if this step of a request fails, or AbortError. */
+async function unlessDisconnected<T>(step: Promise<T>, options: ApiRequestOptions): Promise<T> {
+  try {
+    return await step
+  } catch (error) {
+    if (options.signal?.aborted) throw error
+    throw Object.assign(new HttpApiError(0, 'The server does not answer.'), { mayBeApplied: isWrite(options) })
+  }
 }
 
 /** The name in `USER:PASSWORD`. */
@@ -186,31 +237,22 @@ async function send(
     headers.set('Content-Type', 'application/json')
     body = JSON.stringify(options.json)
   }
-  try {
-    return await fetch(cluster.base + path, {
-      method: options.method ?? 'GET',
-      headers,
-      signal: options.signal ?? (isWrite(options) ? AbortSignal.timeout(WRITE_MS_MAX) : null),
-      ...(body === undefined ? {} : { body }),
-      cache: 'no-store',
-      // Needed for a proxy that requires a login. Members set no cookie and send no challenge, so the browser stores no credentials for
-      // them.
-      credentials: 'same-origin',
-      redirect: 'manual',
-    })
-  } catch (error) {
-    if (options.signal?.aborted) throw error
-    throw noResponseError(options)
-  }
+  const request = fetch(cluster.base + path, {
+    method: options.method ?? 'GET',
+    headers,
+    signal: options.signal ?? (isWrite(options) ? AbortSignal.timeout(WRITE_MS_MAX) : null),
+    ...(body === undefined ? {} : { body }),
+    cache: 'no-store',
+    // Needed for a proxy that requires a login. Members set no cookie and send no challenge, so the browser stores no credentials for
+    // them.
+    credentials: 'same-origin',
+    redirect: 'manual',
+  })
+  return unlessDisconnected(request, options)
 }
 
 export async function fetchJson<T>(cluster: ClusterTarget, path: string, options: ApiRequestOptions = {}): Promise<T> {
-  const response = await fetchApi(cluster, path, options)
-  try {
-    return (await response.json()) as T
-  } catch (error) {
-    throw options.signal?.aborted ? error : noResponseError(options)
-  }
+  return (await fetchApi(cluster, path, options)).json()
 }
 
 async function errorOf(response: Response, options: ApiRequestOptions): Promise<HttpApiError> {

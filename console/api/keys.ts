@@ -4,7 +4,7 @@
 import type { ChangeJson, NodeJson } from '../../src/client/keys/node.ts'
 import { type Position, WatchedHistory } from '../../src/client/watch/history.ts'
 import { pause } from '../../src/platform/backoff.ts'
-import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf } from './http.ts'
+import { type ApiResponse, type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf } from './http.ts'
 import { isPermissionDenied } from './messages.ts'
 import { RETRY_MS, waitUntilVisible } from './polling.ts'
 
@@ -40,7 +40,7 @@ export async function getKey(
   signal?: AbortSignal,
 ): Promise<{ readonly node: KeyNode; readonly index: number }> {
   const response = await fetchApi(cluster, keyPath(key, query), { signal })
-  const { node } = (await response.json()) as KeyEvent
+  const { node } = await response.json<KeyEvent>()
   return { node: { ...node, key: node.key ?? '/' }, index: positionOf(response).index }
 }
 
@@ -164,7 +164,7 @@ export async function followKeys(cluster: ClusterTarget, path: string, options: 
 async function readQuorumPosition(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Position> {
   try {
     const response = await fetchApi(cluster, keyPath(path.replace(/\/?$/, '/'), { quorum: 'true' }), { signal })
-    await response.body?.cancel()
+    response.discardBody()
     return positionOf(response)
   } catch (error) {
     if (error instanceof HttpApiError && error.status < 500 && error.index > 0) return error
@@ -193,7 +193,7 @@ export async function readHistoryRange(
     // No endpoint returns the oldest index, but the error for a watch from index 1 includes it.
     // Use muster's stream, because nginx withholds the headers of a v2 watch until its first event.
     const response = await openEvents(cluster, path, 1, signal)
-    await response.body?.cancel()
+    response.discardBody()
     return { oldest: 1, ...positionOf(response) }
   } catch (error) {
     const oldest = oldestIndexOf(error)
@@ -257,7 +257,7 @@ async function openEvents(
   fromIndex: number | undefined,
   signal: AbortSignal,
   hiddenNames: readonly string[] = [],
-): Promise<Response> {
+): Promise<ApiResponse> {
   if (CLUSTERS_WITHOUT_EVENTS_API.has(cluster.base)) return openWatch(cluster, key, fromIndex, signal)
   try {
     const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${fromIndex ?? 0}` })
@@ -275,19 +275,15 @@ function openWatch(
   path: string,
   fromIndex: number | undefined,
   signal: AbortSignal,
-): Promise<Response> {
+): Promise<ApiResponse> {
   const since = fromIndex === undefined ? {} : { waitIndex: `${fromIndex}` }
   return fetchApi(cluster, keyPath(path, { wait: 'true', stream: 'true', recursive: 'true', ...since }), { signal })
 }
 
-async function* readLines(response: Response): AsyncGenerator<string> {
-  if (response.body === null) return
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+async function* readLines(response: ApiResponse): AsyncGenerator<string> {
   let rest = ''
-  while (true) {
-    const { done, value } = await reader.read()
-    if (done) return
-    const parts = (rest + value).split('\n')
+  for await (const chunk of response.chunks()) {
+    const parts = (rest + chunk).split('\n')
     rest = parts.pop() ?? ''
     for (const part of parts) if (part !== '') yield part
   }

@@ -53,7 +53,7 @@ export async function hasEnded(target: ClusterTarget, login: string): Promise<bo
 async function statusOf(target: ClusterTarget, apiPath: string, login: string): Promise<number> {
   try {
     const response = await fetchApi(target, apiPath, { method: apiPath.startsWith('v2/keys') ? 'HEAD' : 'GET', login })
-    await response.body?.cancel()
+    response.discardBody()
     return response.status
   } catch (error) {
     if (!(error instanceof HttpApiError) || error.status === 0 || error.status >= 500) throw error

@@ -46,7 +46,8 @@ export function describeError(error: unknown): string {
 }
 
 /** Describes why a page cannot show a directory. */
-export function describeUnreadable(path: string, error: HttpApiError): string {
+export function describeUnreadable(path: string, error: unknown): string {
+  if (!(error instanceof HttpApiError)) return `This page has stopped updating: ${describeError(error)}. Reload it.`
   return isPermissionDenied(error)
     ? `Permission denied for ${path}. Log in as a user who can read it, or choose another directory.`
     : `${path} cannot be read: ${error.message}. Choose another directory.`

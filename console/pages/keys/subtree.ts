@@ -6,7 +6,14 @@
 import type { TxnSet } from '../../../src/client/keys/changes.ts'
 import { parentOf } from '../../../src/document/node.ts'
 import { decodeShape, hiddenPaths, shapeKey } from '../../../src/document/shape.ts'
-import { type ApiRequestOptions, type ClusterTarget, fetchApi, HttpApiError, positionOf } from '../../api/http.ts'
+import {
+  type ApiRequestOptions,
+  type ApiResponse,
+  type ClusterTarget,
+  fetchApi,
+  HttpApiError,
+  positionOf,
+} from '../../api/http.ts'
 import { type KeyNode, keyPath } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
@@ -50,7 +57,7 @@ export async function readSubtree(cluster: ClusterTarget, path: string, signal?:
   return { ...listing, nodes: [...listing.nodes, ...hidden], includesHiddenKeys: false }
 }
 
-async function readListing(response: Response, path: string) {
+async function readListing(response: ApiResponse, path: string) {
   const takenAtMs = Date.now()
   const node = await readNode(response, path)
   const { nodes: _children, ...top } = node
@@ -130,17 +137,13 @@ function flatten(directory: KeyNode): readonly KeyNode[] {
   return nodes
 }
 
-async function readNode(response: Response, path: string): Promise<KeyNode> {
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
+async function readNode(response: ApiResponse, path: string): Promise<KeyNode> {
   const parts: string[] = []
   let length = 0
-  while (reader !== undefined) {
-    const { done, value } = await reader.read()
-    if (done) break
-    parts.push(value)
-    length += value.length
+  for await (const chunk of response.chunks()) {
+    parts.push(chunk)
+    length += chunk.length
     if (length <= LISTING_LENGTH_MAX) continue
-    await reader.cancel()
     const size = LISTING_LENGTH_MAX / 1024 / 1024
     throw new HttpApiError(
       0,

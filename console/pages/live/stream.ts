@@ -5,7 +5,7 @@
  */
 
 import { signal } from '@preact/signals'
-import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
+import type { ClusterTarget } from '../../api/http.ts'
 import { followKeys, type HistoryRange, type KeyEvent, readHistoryRange } from '../../api/keys.ts'
 import { describeUnreadable } from '../../api/messages.ts'
 import { retryUntilReachable } from '../../api/polling.ts'
@@ -91,9 +91,7 @@ export class LiveStream {
     this.#watch = new AbortController()
     const { signal } = this.#watch
     this.#follow(signal).catch((error: unknown) => {
-      if (signal.aborted) return
-      if (!(error instanceof HttpApiError)) throw error
-      this.errorMessage.value = describeUnreadable(this.#path, error)
+      if (!signal.aborted) this.errorMessage.value = describeUnreadable(this.#path, error)
     })
   }
 

@@ -5,7 +5,7 @@ import { ApiError } from '../../../src/client/errors.ts'
 import { type Committed, type Txn, TxnError } from '../../../src/client/keys/changes.ts'
 import { commitRevertTo, planRevertTo, type RevertScope } from '../../../src/client/keys/revert-to.ts'
 import { type ClusterTarget, fetchApi, fetchJson, HttpApiError, positionOf, readerOf } from '../../api/http.ts'
-import { keyPath } from '../../api/keys.ts'
+import { type KeyEvent, keyPath } from '../../api/keys.ts'
 import { codeOf, V2ErrorCode } from '../../api/messages.ts'
 import type { RevertPlan } from '../keys/revert-dialog.tsx'
 
@@ -48,7 +48,7 @@ async function list(cluster: ClusterTarget, path: string, signal: AbortSignal) {
   const target = keyPath(path, { recursive: 'true', quorum: 'true' })
   try {
     const response = await fetchApi(cluster, target, { signal, isOptional: true })
-    return { node: (await response.json()).node, index: positionOf(response).index }
+    return { node: (await response.json<KeyEvent>()).node, index: positionOf(response).index }
   } catch (error) {
     const isMissing = codeOf(error) === V2ErrorCode.notFound || codeOf(error) === V2ErrorCode.notADirectory
     throw isMissing && error instanceof HttpApiError ? asClientError(error) : error

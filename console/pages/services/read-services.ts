@@ -4,7 +4,7 @@
  * Records and drain keys are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one
  * response, but requires the root or backup role if authentication is enabled. Otherwise each directory is read separately.
  */
-import { type ClusterTarget, fetchApi, HttpApiError, positionOf } from '../../api/http.ts'
+import { type ApiResponse, type ClusterTarget, fetchApi, HttpApiError, positionOf } from '../../api/http.ts'
 import { type KeyEvent, keyPath } from '../../api/keys.ts'
 import { V2ErrorCode } from '../../api/messages.ts'
 import { HIDDEN_NAMES, type Listing } from './registry.ts'
@@ -29,7 +29,8 @@ export function readHidden(cluster: ClusterTarget, path: string, signal: AbortSi
 export async function streamsHiddenKeys(cluster: ClusterTarget, key: string, signal: AbortSignal): Promise<boolean> {
   try {
     const query = new URLSearchParams({ key, recursive: 'true', hidden: HIDDEN_NAMES[0] })
-    await (await fetchApi(cluster, `muster/v1/events?${query}`, { signal })).body?.cancel()
+    const response = await fetchApi(cluster, `muster/v1/events?${query}`, { signal })
+    response.discardBody()
     return true
   } catch (error) {
     if (error instanceof HttpApiError && [400, 404].includes(error.status)) return false
@@ -37,12 +38,10 @@ export async function streamsHiddenKeys(cluster: ClusterTarget, key: string, sig
   }
 }
 
-async function listingOf(request: Promise<Response>): Promise<Listing> {
+async function listingOf(request: Promise<ApiResponse>): Promise<Listing> {
   try {
     const response = await request
-    const { node } = (await response.json().catch(() => {
-      throw new HttpApiError(0, 'The answer was cut off.')
-    })) as KeyEvent
+    const { node } = await response.json<KeyEvent>()
     return { node: { ...node, key: node.key ?? '/' }, index: positionOf(response).index }
   } catch (error) {
     if (error instanceof HttpApiError && error.code === V2ErrorCode.notFound)

@@ -8,7 +8,7 @@
 import { signal } from '@preact/signals'
 import { META_NAME } from '../../../src/catalog/layouts/services.ts'
 import { DRAIN_NAME } from '../../../src/catalog/names.ts'
-import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
+import type { ClusterTarget } from '../../api/http.ts'
 import { followKeys, type KeyEvent, readHistoryRange, type WatchGap } from '../../api/keys.ts'
 import { describeUnreadable } from '../../api/messages.ts'
 import { retryUntilReachable } from '../../api/polling.ts'
@@ -35,7 +35,7 @@ export class RegistrySync {
   /** Incremented whenever anything in `loaded` changes. */
   readonly version = signal(0)
   readonly isConnected = signal(true)
-  /** The message to show if the server refused the read, or an empty string. */
+  /** Why the services are no longer followed, or an empty string. */
   readonly errorMessage = signal('')
   readonly directory: string
   readonly #cluster: ClusterTarget
@@ -49,7 +49,7 @@ export class RegistrySync {
     this.#path = path
   }
 
-  /** Runs until the signal is aborted, or the server refuses a read. */
+  /** Runs until the signal is aborted, or a read fails in a way that a retry cannot mend. */
   async run(stopSignal: AbortSignal): Promise<void> {
     while (!stopSignal.aborted) {
       const round = new AbortController()
@@ -57,7 +57,6 @@ export class RegistrySync {
         await this.#loadAndFollow(AbortSignal.any([stopSignal, round.signal]))
       } catch (error) {
         if (stopSignal.aborted) return
-        if (!(error instanceof HttpApiError)) throw error
         // Nothing keeps the instances current from here on.
         this.loaded = undefined
         this.errorMessage.value = describeUnreadable(this.#path, error)

@@ -14,7 +14,14 @@ import {
   UPDATE_ONLY,
   userExists,
 } from '../../../src/auth/procedures.ts'
-import { type ApiRequestOptions, type ClusterTarget, fetchApi, fetchJson, HttpApiError } from '../../api/http.ts'
+import {
+  type ApiRequestOptions,
+  type ApiResponse,
+  type ClusterTarget,
+  fetchApi,
+  fetchJson,
+  HttpApiError,
+} from '../../api/http.ts'
 import { isAuthEnabled } from '../../api/login.ts'
 
 export interface UserWithRoles {
@@ -161,12 +168,12 @@ export function authClient(cluster: ClusterTarget): AuthClient {
   }
 }
 
-function put(cluster: ClusterTarget, path: string, json: unknown): Promise<Response> {
+function put(cluster: ClusterTarget, path: string, json: unknown): Promise<ApiResponse> {
   return authRequest(cluster, path, { method: 'PUT', json })
 }
 
 /** Sends a request to the auth API, and strips the `auth: ` prefix from its error messages. */
-async function authRequest(cluster: ClusterTarget, path: string, request: ApiRequestOptions): Promise<Response> {
+async function authRequest(cluster: ClusterTarget, path: string, request: ApiRequestOptions): Promise<ApiResponse> {
   try {
     return await fetchApi(cluster, `v2/auth/${path}`, request)
   } catch (error) {
