@@ -32,16 +32,20 @@ export function keyPath(key: string, query: Readonly<Record<string, string>> = {
   return `v2/keys${path}${queryString === '' ? '' : `?${queryString}`}`
 }
 
-/** Reads a key or directory. Also returns the store index of the read, from which a watch can continue without a gap. */
+/** A key or directory, with the position of the read, from which a watch can continue without a gap. */
+export interface KeyRead extends Position {
+  readonly node: KeyNode
+}
+
 export async function getKey(
   cluster: ClusterTarget,
   key: string,
   query: Readonly<Record<string, string>> = {},
   signal?: AbortSignal,
-): Promise<{ readonly node: KeyNode; readonly index: number }> {
+): Promise<KeyRead> {
   const response = await fetchApi(cluster, keyPath(key, query), { signal })
   const { node } = await response.json<KeyEvent>()
-  return { node: { ...node, key: node.key ?? '/' }, index: positionOf(response).index }
+  return { node: { ...node, key: node.key ?? '/' }, ...positionOf(response) }
 }
 
 /** @param form Fields of the v2 API: `value`, `ttl`, `prevIndex`, `prevExist`, `dir`, `refresh`. */
@@ -61,6 +65,8 @@ export function deleteKey(
 export interface FollowKeysOptions {
   /** The index of the first event to deliver. If undefined, only new events are delivered. */
   readonly fromIndex?: number | undefined
+  /** The position of the read that the watch continues. The store may have been replaced before the first connection too. */
+  readonly readAt?: Position
   /** Hidden names, such as `_meta`, whose keys are included. etcd and muster 1.3.0 do not support this. */
   readonly hiddenNames?: readonly string[]
   /** Stops the watch. */
@@ -96,6 +102,7 @@ export async function followKeys(cluster: ClusterTarget, path: string, options: 
   let nextIndex = options.fromIndex
   let isResuming = false
   const history = new WatchedHistory({ index: (nextIndex ?? 1) - 1, clusterId: '' })
+  if (options.readAt !== undefined) history.observe(options.readAt)
   const skipTo = (position: Position, gap: WatchGap): void => {
     // Any listing from now on is at least as new as this index, so no event falls between the listing and the watch.
     history.restart(position)

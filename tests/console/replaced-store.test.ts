@@ -74,6 +74,50 @@ test.for([
   expect(await live.getByText(/missing|missed/).count()).toBe(0)
 })
 
+test.for([1, 40])(
+  'Keys, Services and Live notice a store with %i writes that replaces theirs between the first read and the watch',
+  async (writes) => {
+    const { client, members } = await startCluster({ members: 1 })
+    const [member] = members
+    const { url } = member
+    for (let n = 0; n < 20; n++) await client.put(url, '/services/lost/one', { value: '10.0.0.1:80' })
+    const replaced = Promise.withResolvers<void>()
+    const openUntilWatch = async (hash: string, probes: number) => {
+      const page = await openConsole(url, '#/users')
+      const watching = Promise.withResolvers<void>()
+      let requests = 0
+      await page.route(/\/events\?.*waitIndex/, async (route) => {
+        if (++requests > probes) {
+          watching.resolve()
+          await replaced.promise
+        }
+        await route.continue()
+      })
+      await page.evaluate(`location.hash = '${hash}'`)
+      await watching.promise
+      return page
+    }
+    // Services and Live first open a stream that only tells them where the history begins.
+    const keys = await openUntilWatch('#/keys', 0)
+    const services = await openUntilWatch('#/services', 1)
+    const live = await openUntilWatch('#/live', 1)
+    await keys.getByRole('treeitem', { name: 'services' }).waitFor()
+    await services.getByRole('link', { name: 'Open lost' }).waitFor()
+
+    await member.kill()
+    await rm(member.spec.dataDir, { recursive: true })
+    await member.start()
+    for (let n = 0; n < writes; n++) await client.put(url, '/filler', { value: `${n}` })
+    replaced.resolve()
+
+    await keys.getByRole('treeitem', { name: 'filler' }).waitFor()
+    await keys.getByRole('treeitem', { name: 'services' }).waitFor({ state: 'detached' })
+    await services.getByRole('link', { name: 'Open lost' }).waitFor({ state: 'detached' })
+    await live.getByLabel('Filter by key').fill('no such key')
+    await live.getByText('The store was emptied or restored here').waitFor()
+  },
+)
+
 test.skipIf(etcdctlVersion() === undefined).for([1, 40])(
   'Keys and Live follow an etcd that returns empty, with the same cluster id and %i new writes',
   async (writes, { onTestFinished }) => {

@@ -7,9 +7,10 @@
 
 import { signal } from '@preact/signals'
 import { isRemoval } from '../../../src/client/keys/newest-change.ts'
+import type { Position } from '../../../src/client/watch/history.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { type ClusterTarget, HttpApiError } from '../../api/http.ts'
-import { followKeys, getKey, type KeyEvent, type KeyNode } from '../../api/keys.ts'
+import { followKeys, getKey, type KeyEvent, type KeyNode, type KeyRead } from '../../api/keys.ts'
 import { codeOf, describeError, isPermissionDenied, V2ErrorCode } from '../../api/messages.ts'
 import { pollWhileVisible } from '../../api/polling.ts'
 import { baseNameOf, isBelow, isHidden, pathOf, segmentsOf } from './paths.ts'
@@ -186,8 +187,7 @@ export class KeysSession {
       const top = pathOf(names.slice(0, depth))
       this.#tree = new TreeModel(top)
       try {
-        const index = await this.#listTop(top)
-        this.#follow(top, index)
+        this.#follow(top, await this.#listTop(top))
         this.errorMessage.value = ''
         return
       } catch (error) {
@@ -204,18 +204,19 @@ export class KeysSession {
     this.#treeLoaded = undefined
   }
 
-  async #listTop(top: string): Promise<number> {
-    const { node, index } = await readKey(this.cluster, top, this.#shutdown.signal)
+  async #listTop(top: string): Promise<Position> {
+    const { node, ...readAt } = await readKey(this.cluster, top, this.#shutdown.signal)
     // A user who may read only a single key gets no tree.
     if (node.dir !== true) throw new HttpApiError(401, `${top} is no directory.`)
-    this.#tree.setListing(top, node.nodes ?? [], index)
+    this.#tree.setListing(top, node.nodes ?? [], readAt.index)
     this.#scheduleRowsUpdate()
-    return index
+    return readAt
   }
 
-  #follow(top: string, index: number): void {
+  #follow(top: string, readAt: Position): void {
     followKeys(this.cluster, top, {
-      fromIndex: index + 1,
+      fromIndex: readAt.index + 1,
+      readAt,
       signal: this.#treeWatch.signal,
       onEvent: (event) => this.#handleEvent(event),
       onGap: () => void this.#readEverythingAgain(),
@@ -364,11 +365,7 @@ export class KeysSession {
  * Reads a key, and retries with a trailing slash if permission is denied. Some users may read `/a/` but not `/a`, because patterns are
  * matched against the path as requested.
  */
-async function readKey(
-  cluster: ClusterTarget,
-  path: string,
-  signal: AbortSignal,
-): Promise<{ readonly node: KeyNode; readonly index: number }> {
+async function readKey(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<KeyRead> {
   try {
     return await getKey(cluster, path, {}, signal)
   } catch (error) {

@@ -116,6 +116,7 @@ export class LiveStream {
     }
     await followKeys(this.#cluster, this.#path, {
       fromIndex: this.#nextIndex,
+      readAt: range,
       signal,
       onConnection,
       onEvent: (event, isPast) => this.#handleEvent(event, isPast),

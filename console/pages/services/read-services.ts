@@ -4,13 +4,18 @@
  * Records and drain keys are in hidden directories, which a listing of the parent omits. muster's export endpoint returns them all in one
  * response, but requires the root or backup role if authentication is enabled. Otherwise each directory is read separately.
  */
+import type { Position } from '../../../src/client/watch/history.ts'
 import { type ApiResponse, type ClusterTarget, fetchApi, HttpApiError, positionOf } from '../../api/http.ts'
 import { type KeyEvent, keyPath } from '../../api/keys.ts'
 import { V2ErrorCode } from '../../api/messages.ts'
 import { HIDDEN_NAMES, type Listing } from './registry.ts'
 
 /** @throws HttpApiError, or AbortError. */
-export async function readServices(cluster: ClusterTarget, path: string, signal: AbortSignal): Promise<Listing> {
+export async function readServices(
+  cluster: ClusterTarget,
+  path: string,
+  signal: AbortSignal,
+): Promise<Listing & Position> {
   try {
     const target = `muster/v1/export?${new URLSearchParams({ path })}`
     return { ...(await listingOf(fetchApi(cluster, target, { signal, isOptional: true }))), hasHidden: true }
@@ -38,14 +43,14 @@ export async function streamsHiddenKeys(cluster: ClusterTarget, key: string, sig
   }
 }
 
-async function listingOf(request: Promise<ApiResponse>): Promise<Listing> {
+async function listingOf(request: Promise<ApiResponse>): Promise<Listing & Position> {
   try {
     const response = await request
     const { node } = await response.json<KeyEvent>()
-    return { node: { ...node, key: node.key ?? '/' }, index: positionOf(response).index }
+    return { node: { ...node, key: node.key ?? '/' }, ...positionOf(response) }
   } catch (error) {
     if (error instanceof HttpApiError && error.code === V2ErrorCode.notFound)
-      return { node: undefined, index: error.index }
+      return { node: undefined, index: error.index, clusterId: error.clusterId }
     throw error
   }
 }

@@ -112,6 +112,7 @@ export class RegistrySync {
       let hasBegun = false
       await followKeys(cluster, path, {
         fromIndex,
+        readAt: listing,
         signal: AbortSignal.any([signal, attempt.signal]),
         ...(isStreamed && { hiddenNames: HIDDEN_NAMES }),
         onEvent,
