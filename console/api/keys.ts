@@ -65,7 +65,7 @@ export function deleteKey(
 export interface FollowKeysOptions {
   /** The index of the first event to deliver. If undefined, only new events are delivered. */
   readonly fromIndex?: number | undefined
-  /** The position of the read that the watch continues. The store may have been replaced before the first connection too. */
+  /** The position of the caller's last read. It lets the first connection notice a store that was replaced since then. */
   readonly readAt?: Position
   /** Hidden names, such as `_meta`, whose keys are included. etcd and muster 1.3.0 do not support this. */
   readonly hiddenNames?: readonly string[]

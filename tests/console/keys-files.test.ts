@@ -274,6 +274,8 @@ test('Import does not make protected keys public unless the user allows it', asy
   await dialog
     .getByText('Nothing was imported: the source protects these keys, but anybody may read /exposed/*')
     .waitFor()
+  // The message comes from the command, whose flag must give way to the console's checkbox.
+  await dialog.getByText('or tick “Import even if guests can read the keys”.').waitFor()
   expect(await store().read('/exposed')).toEqual({})
   await dialog.getByLabel('Import even if guests can read the keys').check()
   await press(dialog, 'Import 1 key')

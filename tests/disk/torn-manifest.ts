@@ -1,12 +1,10 @@
 /**
- * Leaves a MANIFEST as a kill during a compaction can. LevelDB writes a record that spans blocks with one system call for each block, so
+ * Tears a MANIFEST the way a kill during a compaction does. LevelDB writes a record that spans blocks with one system call for each block, so
  * the file may end at a block boundary inside the record.
  */
 import { appendFile, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { encodeLogRecord, readLogFile } from '../../src/disk/leveldb/log-file.ts'
-
-const BLOCK_BYTES = 32_768
+import { BLOCK_BYTES, encodeLogRecord, readLogFile } from '../../src/disk/leveldb/log-file.ts'
 
 /** Appends the first blocks of a long record to the MANIFEST of the LevelDB in `folder`, unless it ends in a torn record already. */
 export async function tearManifest(folder: string): Promise<void> {

@@ -49,7 +49,7 @@ export class RegistrySync {
     this.#path = path
   }
 
-  /** Runs until the signal is aborted, or a read fails in a way that a retry cannot mend. */
+  /** Runs until the signal is aborted, or a read fails with an error that is not retried. */
   async run(stopSignal: AbortSignal): Promise<void> {
     while (!stopSignal.aborted) {
       const round = new AbortController()

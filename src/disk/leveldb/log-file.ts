@@ -9,7 +9,7 @@
  */
 import { crc32c, maskCrc } from './crc32c.ts'
 
-const BLOCK_BYTES = 32_768
+export const BLOCK_BYTES = 32_768
 const HEADER_BYTES = 7
 /** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512
