@@ -767,6 +767,34 @@ paths:
           $ref: "#/components/responses/Refusal"
         "503":
           $ref: "#/components/responses/Refusal"
+  /muster/v1/folder/generation:
+    get:
+      tags:
+        - members
+      operationId: getFolderGeneration
+      summary: Tell the generation of this member's folder
+      responses:
+        "200":
+          description: The folder that the member has accepted.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/FolderGeneration"
+  /muster/v1/folder:
+    get:
+      tags:
+        - members
+      operationId: getFolder
+      summary: Read this member's folder, without its keys
+      responses:
+        "200":
+          description: The accepted files.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Folder"
+        "401":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/clients:
     get:
       tags:
@@ -1852,6 +1880,35 @@ components:
       required: [peerURLs]
       properties:
         peerURLs: { type: array, minItems: 1, maxItems: 64, items: { type: string, maxLength: 2048 } }
+    FolderGeneration:
+      type: object
+      required: [cluster, member, isRefusing]
+      properties:
+        cluster: { type: string, description: A digest of the cluster token. }
+        member: { type: string }
+        generation:
+          type: object
+          description: Missing if the member has only ever had a part of a folder.
+          required: [number, id, ancestors, createdMs, forcedMs]
+          properties:
+            number: { type: integer }
+            id: { type: string }
+            ancestors: { type: array, items: { type: string } }
+            createdMs: { type: integer }
+            forcedMs: { type: integer }
+        isRefusing: { type: boolean, description: "The folder now holds other files, which the member refuses." }
+    Folder:
+      type: object
+      required: [files, hosts]
+      properties:
+        files:
+          {
+            type: object,
+            additionalProperties: { type: string },
+            description: The text of each file that holds no private key.,
+          }
+        hosts:
+          { type: array, items: { type: string }, description: The names and addresses in the certificate for clients. }
     NewLeader:
       type: object
       required: [leader]

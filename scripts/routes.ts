@@ -9,6 +9,7 @@ export async function registeredRoutes(): Promise<readonly RouteOptions[]> {
     member: nothing,
     log: nothing,
     cluster: nothing,
+    folder: nothing,
     consul: nothing,
     console: { mode: 'on', folder: '' },
     legacyEndpoints: true,

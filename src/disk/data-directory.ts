@@ -40,6 +40,8 @@ export const FORMAT_KEY: Buffer = Buffer.from('f')
 const FORMAT_VALUE = Buffer.from([0, 0, 0, FORMAT_VERSION])
 const FOLDER = 'db'
 export const STORE_FOLDER = join(FOLDER, 'store')
+/** A restore builds its database here, and removes the folder only if it succeeds. */
+export const RESTORE_FOLDER = 'restoring'
 /** A new storage is built here, and becomes valid when the format row is written. */
 const STAGING_FOLDER = `${STORE_FOLDER}.new`
 

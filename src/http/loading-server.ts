@@ -19,6 +19,7 @@ import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { VERSION_BODY } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import { type ConsoleRoutesOptions, consoleRoutes, isConsoleRequest } from './muster/console.ts'
+import { FOLDER_GENERATION_PATH } from './muster/folder.ts'
 import { sendAndClose } from './response/send.ts'
 import { baseApp } from './routing/base-app.ts'
 
@@ -111,7 +112,7 @@ export class LoadingServer {
 
 function isServedWithoutQuorum({ method, url = '' }: IncomingMessage, member: QuorumlessMember): boolean {
   const [path = ''] = url.split('?', 1)
-  if (path === '/muster/v1/snapshot') return true
+  if (path === '/muster/v1/snapshot' || path === FOLDER_GENERATION_PATH) return true
   return method === 'GET' && CLUSTER_PAGE_PATHS.includes(path) && member.canCheckLogins()
 }
 

@@ -8,6 +8,7 @@ import { usableMemoryBytes } from '../platform/supervisor/memory-limit.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Config } from './config/config.ts'
+import type { FolderKeeper } from './folder/folder-keeper.ts'
 import { OverloadDetector } from './health/overload.ts'
 import type { MemberRuntimeOptions } from './running.ts'
 import type { MemberData } from './start/open-data.ts'
@@ -19,6 +20,8 @@ export interface StartupContext {
   readonly config: Config
   readonly log: Logger
   readonly tls: MemberTls
+  /** Undefined unless the member runs from a folder that `muster init` wrote. */
+  readonly folder: FolderKeeper | undefined
   readonly fileBudget: FileBudget
   readonly runtime: MemberRuntimeOptions
 }

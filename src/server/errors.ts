@@ -15,6 +15,8 @@ export type MemberErrorCode =
   | 'MUSTER_ALREADY_BOOTSTRAPPED'
   /** This member was restored from a backup, but its cluster has continued with another data directory for the same member. */
   | 'MUSTER_RESTORED_ALONE'
+  /** A restore into the data directory has failed, or still runs. */
+  | 'MUSTER_RESTORE_UNFINISHED'
   /** Damaged data should be moved to `damaged/` in the data directory, but that directory is full. */
   | 'MUSTER_DAMAGED_DATA_KEPT'
   /** A new cluster was requested from a member that has no data. */

@@ -53,7 +53,7 @@ export async function assembleMember(
   const testClock = startupContext.runtime.testClock?.createMemberClock()
   const shutdown = new AbortController()
   const context = createMemberContext(startupContext, data, testClock ?? systemClock, shutdown.signal)
-  const { config, log, tls, clusterId, id, directory, version, diskUsage, stopping } = context
+  const { config, log, tls, folder, clusterId, id, directory, version, diskUsage, stopping } = context
   const { promise: finished, resolve: resolveFinished } = Promise.withResolvers<Error | undefined>()
 
   // Build. No component calls another yet, so a component may refer to a later one through a function.
@@ -143,6 +143,7 @@ export async function assembleMember(
   })
   const onRepaired = (): void => {
     identityFile.ensureExists()
+    void folder?.bindTo(clusterId)
     scrub.runNow()
   }
   const directoryWatch = new DataDirectoryMonitor({ directory, disk, driver, replica, log, onRepaired })
@@ -175,6 +176,7 @@ export async function assembleMember(
     await peerServer.close()
     handshakes.stop()
     tls.close()
+    await folder?.close()
     await identityFile.stop()
     await scrub.stop()
     await disk.close()

@@ -61,6 +61,14 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'lifecycle/ imports nothing: it only decides',
   },
   {
+    folder: 'src/member-folder/',
+    values: ['src/platform/schema.ts', 'src/platform/yaml-text.ts'],
+    types: [],
+    node: ['node:crypto'],
+    packages: ['valibot'],
+    says: 'member-folder/ imports two parsers and a hash: muster init and members share it',
+  },
+  {
     folder: 'src/raft/',
     values: [],
     types: [],
@@ -189,11 +197,37 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/client/',
       'src/catalog/',
       'src/agents/dns/',
+      'src/member-folder/',
     ],
     types: [],
     node: 'any',
-    packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'commander', 'fastify', 'p-map', 'pino', 'undici'],
+    packages: [
+      '@peculiar/asn1-schema',
+      '@peculiar/asn1-x509',
+      'commander',
+      'fastify',
+      'p-map',
+      'pino',
+      'undici',
+      'valibot',
+    ],
     says: 'server/ imports what it puts together; of the agents that is DNS alone',
+  },
+  {
+    folder: 'src/init/',
+    values: [
+      'src/platform/',
+      'src/member-folder/',
+      'src/client/',
+      'src/attention/metric-samples.ts',
+      'src/auth/token-text.ts',
+      'src/server/config/',
+      ...['issue', 'certificates', 'chain'].map((file) => `src/server/tls/${file}.ts`),
+    ],
+    types: ['src/api.ts'],
+    node: 'any',
+    packages: ['valibot'],
+    says: 'init/ imports member-folder/, client/, and the code with which members read their options, certificates and tokens',
   },
   {
     folder: 'src/entry/',
@@ -213,6 +247,8 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/document/',
       'src/rollout/',
       'src/attention/',
+      'src/init/',
+      'src/member-folder/marker.ts',
       'src/disk/backup/',
       'src/disk/etcd/',
       'src/server/config/',
@@ -231,9 +267,14 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
 export const NARROWER: Readonly<Record<string, readonly string[]>> = {
   // It tells that Node.js is too old, so it has to load there.
   'src/platform/node-version.ts': ['node:process'],
-  'src/server/config/': ['node:', 'src/platform/'],
-  'src/server/tls/': ['node:', 'src/platform/', 'src/server/config/'],
+  'src/server/config/': ['node:', 'src/platform/', 'src/member-folder/'],
+  'src/server/tls/': ['node:', 'src/platform/', 'src/member-folder/', 'src/server/config/'],
   'src/server/bootstrap/': ['node:', 'src/platform/', 'src/server/config/'],
+  // No file, no socket: `isIP` is all that it takes from `node:net`.
+  'src/init/plan/': [
+    ...['node:path', 'node:net', 'src/api.ts', 'src/platform/', 'src/member-folder/', 'src/auth/token-text.ts'],
+    ...['src/client/cluster/new-member.ts', 'src/client/transport/connection-file.ts', 'src/server/config/urls.ts'],
+  ],
   'src/server/console-proxy/': ['node:', 'src/platform/', 'src/http/', 'src/client/failover/', 'src/server/proxy/'],
 }
 
@@ -250,16 +291,6 @@ export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
     to: 'src/auth/procedures.ts',
     reason: 'the tool and the console have to change users and roles by the same safe steps',
   },
-  {
-    from: 'bin/',
-    to: 'src/auth/token-text.ts',
-    reason: "muster init makes root's first token before any member runs: both have to hash it alike",
-  },
-  ...['issue', 'certificates', 'chain'].map((file) => ({
-    from: 'bin/',
-    to: `src/server/tls/${file}.ts`,
-    reason: 'muster init makes, reads and checks certificates with the code of members',
-  })),
   {
     from: 'bin/',
     to: 'src/server/recovery/restored-access.ts',
@@ -318,6 +349,8 @@ export const PURE_FOLDERS: readonly string[] = [
   'src/document/',
   'src/rollout/',
   'src/lifecycle/',
+  'src/member-folder/',
+  'src/init/plan/',
 ]
 
 /** Files in pure folders that wait for a port, and why. The import table holds for them too, so none can open a file or a socket. */

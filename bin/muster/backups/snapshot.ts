@@ -15,12 +15,19 @@ import {
   type SnapshotContents,
   summarize,
 } from '../../../src/disk/backup/contents.ts'
+import { BackupError } from '../../../src/disk/backup/errors.ts'
 import type { SnapshotHeader } from '../../../src/disk/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { markBootstrapped, readRootToken } from '../../../src/server/config/member-folder.ts'
+import {
+  examineFolder,
+  markBootstrapped,
+  readKeptFolder,
+  readRootToken,
+  startsFromKept,
+} from '../../../src/server/config/member-folder.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { planRestoredAccess, type RestoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
@@ -177,6 +184,7 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
   const { config } = loaded
   checkBootstrap(config)
+  requireCurrentFolder(config)
   const { name, dataDir, folder, initialClusterToken: token } = config
   const members = config.initialCluster.map((member) => ({
     name: member.name,
@@ -200,8 +208,12 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     configFolder: folder,
     authChanges: authPutsFor,
     indexAhead: flags.indexAhead,
+  }).catch(async (error: unknown) => {
+    // Data that were not touched may belong to another cluster, which the old marker shows.
+    if (!(error instanceof BackupError && error.code === 'MUSTER_RESTORE_OVER_DATA')) await markBootstrapped(config)
+    throw error
   })
-  // Mark the member as bootstrapped. If it is later given the wrong data directory, it refuses to start empty.
+  // With the marker, the member refuses to start empty: after a failure, or if it is later given the wrong data directory.
   await markBootstrapped(config)
   const { tokens, notices } = access
   for (const notice of notices) printNotice(notice)
@@ -222,6 +234,13 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   const otherMemberNames = members.filter((member) => member.name !== name).map((member) => member.name)
   if (otherMemberNames.length > 0)
     printLine(`Restore the same file for ${otherMemberNames.join(' and ')} too, then start them all.`)
+}
+
+/** An old folder would give root a token that may have been revoked. */
+function requireCurrentFolder({ folder, dataDir }: Config): void {
+  if (folder === undefined) return
+  const { refusal } = examineFolder(folder, readKeptFolder(dataDir))
+  if (startsFromKept(refusal)) throw new RangeError(`the member refuses the folder ${folder}: ${refusal?.reason}`)
 }
 
 /**

@@ -9,10 +9,13 @@
  */
 
 import { existsSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { ADMIN_FOLDER } from '../../../src/client/cluster/new-member.ts'
 import type { ClientLogger, ClientOptions } from '../../../src/client/options.ts'
 import { type ClientTls, readPassword, readToken } from '../../../src/client/transport/credentials.ts'
+import { BOOTSTRAP_MARKER } from '../../../src/member-folder/marker.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/sleeper.ts'
 import { readBytes, TextError } from '../../../src/platform/text-file.ts'
 import {
@@ -47,6 +50,8 @@ export interface ConnectionFlags extends EndpointFlags, StaleFlags {
   /** False with `--no-sync`. */
   readonly sync?: boolean
   readonly debug?: boolean
+  /** Some commands have this flag. */
+  readonly dryRun?: boolean
   /** The output format: `simple`, `extended` or `json`. */
   readonly output?: string
 }
@@ -121,6 +126,7 @@ export async function resolveClientOptions(
     ...loadClientTls(flags),
     ...(servername === undefined ? {} : { servername }),
   }
+  if (tls.connectionFile !== undefined && flags.dryRun !== true) await noticeFounding(tls.connectionFile, endpoints)
   return {
     endpoints,
     tls,
@@ -130,6 +136,14 @@ export async function resolveClientOptions(
     ...(auth === undefined ? {} : { auth }),
     ...(flags.timeout === undefined || flags.timeout === 0 ? {} : { timeoutMs: clampTimerMs(flags.timeout) }),
   }
+}
+
+/** If the connection file is in an admin folder that has never seen its cluster run, the first response is recorded there. */
+async function noticeFounding(connectionFile: string, endpoints: readonly string[]): Promise<void> {
+  const folder = dirname(resolve(connectionFile))
+  if (basename(folder) !== ADMIN_FOLDER || existsSync(join(folder, BOOTSTRAP_MARKER))) return
+  const { markFoundedOnResponse } = await import('../../../src/init/mark-founded.ts')
+  markFoundedOnResponse(dirname(folder), endpoints)
 }
 
 /** Rounds a duration up and caps it at the longest delay that a timer supports. */

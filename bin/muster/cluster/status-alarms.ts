@@ -1,9 +1,9 @@
 /** Decides from the state of each member whether the cluster is healthy, and builds the alarm messages of `muster status`. */
 import { LAG_ENTRIES_MAX } from '../../../src/client/cluster/quorum.ts'
 import type { Status } from '../../../src/client/cluster/status.ts'
+import { splitClusterAlarms } from '../../../src/client/cluster/status-split.ts'
 import type { MemberSurvey, ObservedMember } from './status-members.ts'
 import type { ClusterStatusReport } from './status-report.ts'
-import { splitClusterAlarms } from './status-split.ts'
 
 export function buildReport(survey: MemberSurvey): ClusterStatusReport {
   const members = survey.members.map((member) => {

@@ -7,8 +7,8 @@
 import * as v from 'valibot'
 import type { AccessJson } from '../../../src/api.ts'
 import { parseWith } from '../../../src/platform/schema.ts'
+import { convertWith, nameMap, objectOf, readYamlAsStrings } from '../../../src/platform/yaml-schema.ts'
 import { permissionPatterns } from '../../../src/rollout/records.ts'
-import { convertWith, nameMap, objectOf, readYamlAsStrings } from '../cli/yaml-schema.ts'
 import { serviceUsername } from '../config/group-name.ts'
 
 const SERVICE_NAME = /^(?=.{1,100}$)[A-Za-z0-9][\w.-]*(\/[A-Za-z0-9][\w.-]*)*$/

@@ -104,11 +104,12 @@ export function withTokenOptions(command: Command): Command {
 
 export async function addToken(
   client: ClusterClient,
-  { endpoints, tls = {} }: ClientOptions,
+  options: ClientOptions,
   user: string,
   { ttl, note, out }: TokenFlags,
   addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
+  const { endpoints, tls = {} } = options
   // Check the output file first, because a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnectionFile(out)
   if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()
@@ -122,7 +123,8 @@ export async function addToken(
   else await replaceFile(out, formatConnectionFile({ endpoints, ca: loadTlsFiles(tls).ca, token }))
   const validity = expiration === undefined ? '' : `, valid until ${formatTime(expiration)},`
   printNotice(`the token ${id} of ${user}${validity} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
-  if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).propagateRootToken(out)
+  if (user === 'root' && out !== undefined)
+    await (await import('../init/run.ts')).propagateRootToken(out, { client, options })
   const { text } = await client.request('GET', '/v2/auth/enable')
   if (text.includes('false'))
     printNotice('authentication is disabled, so everybody may do everything: see muster auth enable')

@@ -6,6 +6,9 @@ import { memberNameOf } from './quorum.ts'
 export const INIT_DIRECTORY = 'muster-cluster'
 /** The name of the administrator's folder, next to the members' folders. */
 export const ADMIN_FOLDER = 'admin'
+/** In that folder: root's connection file, and the record of what `muster init` last wrote. */
+export const CONNECTION_FILE = 'connection.json'
+export const RECORD_FILE = 'cluster.json'
 
 const FOLDER_NAME = /^[A-Za-z0-9][\w.-]{0,62}$/
 const MEMBER_URL = /^(https?):\/\/(\[[^\]]+\]|[^:/\s]+):(\d{1,5})$/

@@ -18,15 +18,25 @@ export function formatConnectionFile({ endpoints, ca, token }: ConnectionFile): 
   return `${JSON.stringify({ endpoints, ca, token }, undefined, 2)}\n`
 }
 
-/** Unknown fields are ignored, so that a later release can add some. @throws RangeError */
+/** @throws RangeError */
 export function readConnectionFile(file: string): ConnectionFile {
+  let text: string
+  try {
+    text = readTextFile(file)
+  } catch (error) {
+    throw new RangeError(`cannot read ${file}: ${(error as Error).message}`, { cause: error })
+  }
+  return parseConnectionFile(file, text)
+}
+
+/** Unknown fields are ignored, so that a later release can add some. @throws RangeError */
+export function parseConnectionFile(file: string, text: string): ConnectionFile {
   const invalidFileError = (what: string): RangeError => new RangeError(`${file} is not a connection file: ${what}`)
   let fields: Partial<Record<keyof ConnectionFile, unknown>> | null
   try {
-    fields = JSON.parse(readTextFile(file))
-  } catch (error) {
-    if (error instanceof SyntaxError) throw invalidFileError('it is not JSON; muster token add --out writes one')
-    throw new RangeError(`cannot read ${file}: ${(error as Error).message}`, { cause: error })
+    fields = JSON.parse(text)
+  } catch {
+    throw invalidFileError('it is not JSON; muster token add --out writes one')
   }
   const { endpoints, ca, token } = fields ?? {}
   if (!Array.isArray(endpoints) || endpoints.length === 0 || endpoints.some((url) => typeof url !== 'string'))

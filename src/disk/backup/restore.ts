@@ -20,15 +20,13 @@ import type { AuthPut, Command } from '../../store/commands/command.ts'
 import { FeatureLevel, LEVEL_MAX } from '../../store/commands/feature-level.ts'
 import { UNCONDITIONAL_FENCE } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
-import { STORE_FOLDER } from '../data-directory.ts'
+import { RESTORE_FOLDER, STORE_FOLDER } from '../data-directory.ts'
 import { Database } from '../database.ts'
 import { IDENTITY_FILE, readIdentityFile } from '../identity-file.ts'
 import { isUnusedState, moveUnusedDataAside } from '../unused-data.ts'
 import { readContents, type SnapshotContents } from './contents.ts'
 import { BackupError } from './errors.ts'
 
-/** The database is built here. A member refuses a directory with this folder and no data, so an interrupted restore is never started. */
-const STAGING_FOLDER = 'restoring'
 /** The final location of the database. */
 const DB_FOLDER = 'db'
 /** Files that a fresh volume or a desktop environment may leave in an otherwise empty directory. */
@@ -69,28 +67,33 @@ export interface RestoreResult {
 /**
  * Creates the data directory.
  *
- * @throws BackupError if the file is damaged or the directory is not empty, in which case nothing was changed. StoreError if the disk
- * fails.
+ * @throws BackupError if the directory is not empty, in which case nothing was changed, or if the file is damaged. StoreError if the disk
+ * fails. A failure leaves an empty `RESTORE_FOLDER`, so that the next line of a script cannot start an empty cluster.
  */
 export async function restore(options: RestoreOptions): Promise<RestoreResult> {
   const { dataDir, configFolder } = options
   const wasCreated = (await mkdir(dataDir, { recursive: true, mode: 0o700 })) !== undefined
+  const isRoot = process.getuid?.() === 0
+  if (isRoot && wasCreated) await chownTree(dataDir, configFolder ?? dataDir)
   const canReplace = configFolder !== undefined && (await isUnusedDatabase(dataDir))
   await checkEmpty(dataDir, canReplace ? [DB_FOLDER, IDENTITY_FILE] : [])
-  const staging = join(dataDir, STAGING_FOLDER)
+  const staging = join(dataDir, RESTORE_FOLDER)
   if (existsSync(staging)) await clearLeftovers(staging)
   try {
     const restored = await restoreInto(staging, options)
-    if (process.getuid?.() === 0)
-      await chownTree(wasCreated ? dataDir : staging, wasCreated ? (configFolder ?? dataDir) : dataDir)
+    if (isRoot) await chownTree(staging, dataDir)
     // A supervisor may have started the member meanwhile.
     if (canReplace && (await isUnusedDatabase(dataDir))) await moveUnusedDataAside(dataDir)
     // Fails if a concurrent restore finished first, because a rename never replaces a non-empty folder.
     await rename(join(staging, DB_FOLDER), join(dataDir, DB_FOLDER))
     await syncFolder(dataDir)
+    await rm(staging, { recursive: true })
+    await syncFolder(dataDir)
     return restored
-  } finally {
-    await rm(staging, { recursive: true, force: true })
+  } catch (error) {
+    await rm(join(staging, DB_FOLDER), { recursive: true, force: true })
+    if (isRoot && existsSync(staging)) await chownTree(staging, dataDir)
+    throw error
   }
 }
 
@@ -128,20 +131,20 @@ async function isUnusedDatabase(dataDir: string): Promise<boolean> {
 
 async function checkEmpty(dataDir: string, except: readonly string[]): Promise<void> {
   const found = (await readdir(dataDir)).filter(
-    (name) => !IGNORED_FILE.test(name) && ![STAGING_FOLDER, ...except].includes(name),
+    (name) => !IGNORED_FILE.test(name) && ![RESTORE_FOLDER, ...except].includes(name),
   )
   if (found.length === 0) return
   const message = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
   throw new BackupError('MUSTER_RESTORE_OVER_DATA', message)
 }
 
-/** Removes the files of a killed restore. @throws StoreError MUSTER_DATA_DIR_LOCKED if a restore is still running. */
+/** Removes the files of a restore that was killed. @throws StoreError MUSTER_DATA_DIR_LOCKED if a restore is still running. */
 async function clearLeftovers(staging: string): Promise<void> {
   const leftover = await Database.open(staging).catch((error: unknown) => {
     if (error instanceof Error && 'code' in error && error.code === 'MUSTER_DATA_DIR_LOCKED') throw error
   })
   await leftover?.close()
-  await rm(staging, { recursive: true, force: true })
+  await rm(join(staging, DB_FOLDER), { recursive: true, force: true })
 }
 
 async function restoreInto(directory: string, options: RestoreOptions): Promise<RestoreResult> {

@@ -25,6 +25,7 @@ import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.
 import { type ConsoleMode, consoleRoutes } from '../muster/console.ts'
 import { currentUserRoutes } from '../muster/current-user.ts'
 import { exportRoutes } from '../muster/export.ts'
+import { type FolderPort, folderRoutes } from '../muster/folder.ts'
 import { purgeRoutes } from '../muster/purge.ts'
 import { snapshotRoutes } from '../muster/snapshot.ts'
 import { statusRoutes } from '../muster/status.ts'
@@ -45,6 +46,8 @@ export interface OptionalResources {
   readonly console?: { readonly mode: ConsoleMode; readonly folder: string }
   /** Reports on all members, for `/muster/v1/cluster`. */
   readonly cluster?: ClusterPort
+  /** The member's folder from `muster init`, for `/muster/v1/folder`. */
+  readonly folder?: FolderPort | undefined
   /** The data sources of Consul's API. */
   readonly consul?: ConsulSources
 }
@@ -57,7 +60,7 @@ interface Resources extends OptionalResources {
 
 /** The caller must still await `ready()`. */
 export function buildApp(context: RouteContext, resources: Resources): FastifyInstance {
-  const { keys, streams, blockedQueries, cluster, consul, setLogLevel = () => {} } = resources
+  const { keys, streams, blockedQueries, cluster, folder, consul, setLogLevel = () => {} } = resources
   return baseApp().register(async (app) => {
     enforceDeclarations(app, context)
     app.setErrorHandler((error, request, reply) => {
@@ -79,6 +82,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
     app.register(withDisplayName(changeRoutes), { ...context, streams })
     app.register(withDisplayName(statusRoutes), context)
     if (cluster !== undefined) app.register(withDisplayName(clusterReportRoutes), { cluster })
+    if (folder !== undefined) app.register(withDisplayName(folderRoutes), { folder })
     app.register(withDisplayName(clientRoutes), context)
     app.register(withDisplayName(exportRoutes), context)
     app.register(withDisplayName(snapshotRoutes), context)

@@ -43,6 +43,8 @@ export type WarningCode =
   | 'MUSTER_CERTIFICATE_UNUSABLE'
   /** The member's folder (the configuration that `muster init` wrote) describes a different cluster than its data. */
   | 'MUSTER_FOLDER_MISMATCH'
+  /** The files in the member's folder are older than those in use, or otherwise unfit. */
+  | 'MUSTER_FOLDER_REFUSED'
   /** The member's folder requires logins, but unauthenticated clients have access to all keys. */
   | 'MUSTER_OPEN_TO_GUESTS'
 

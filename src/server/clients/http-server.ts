@@ -18,7 +18,7 @@ interface HttpBackends {
 }
 
 export function buildHttpServer(
-  { config, log, tls, fileBudget, version, memoryBytes, runtime, overload }: MemberContext,
+  { config, log, tls, folder, fileBudget, version, memoryBytes, runtime, overload }: MemberContext,
   { member, cluster, catalog, keyIndexes, metrics }: HttpBackends,
 ): HttpServer {
   const clientTls = tls.client
@@ -26,6 +26,7 @@ export function buildHttpServer(
     metrics,
     version,
     cluster,
+    folder,
     member,
     consul: { catalog, keyIndexes, datacenter: config.dnsDatacenter },
     log,

@@ -2,8 +2,8 @@
  * Builds the `Config` record from the settings, including the defaults that derive from other options.
  */
 
+import { MEMBER_FOLDER_KEY } from '../../member-folder/files.ts'
 import type { Config, ConfigEndpoint, ListenEndpoint, OptionValues, TlsConfig } from './config.ts'
-import { MEMBER_FOLDER_KEY } from './config-file.ts'
 import type { Option } from './option.ts'
 import { OPTION_ROWS, OPTIONAL_CLIENT_URL, OPTIONAL_PEER_URL } from './options.ts'
 import { type OptionSettings, readSetting } from './settings.ts'

@@ -4,6 +4,7 @@
  * The result is the text of flags, which goes through the same parsers as the command line. `load.ts` reads the file and decides its
  * precedence.
  */
+import { MEMBER_FOLDER_KEY } from '../../member-folder/files.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
@@ -18,10 +19,6 @@ export interface FileSettings {
   /** The file has `member-folder: true`, as the files from `muster init` do. */
   readonly isMemberFolder?: boolean
 }
-
-/** The config file in a member's folder (the options and certificates that `muster init` writes), and the key that marks such a file. */
-export const FOLDER_CONFIG_FILE = 'musterd.yaml'
-export const MEMBER_FOLDER_KEY = 'member-folder'
 
 /** The sections of the YAML form, with the mapping from their keys to flags. */
 const SECTIONS: Readonly<

@@ -2,11 +2,12 @@
  * Loads a member's frozen configuration from arguments and environment, or returns the output and exit status instead.
  *
  * The order of precedence is: flags, `MUSTER_` variables, `ETCD_` variables, files, defaults. It has no side effects, and reads only the
- * config file that was named.
+ * config file that was named. For a member's folder, it also compares that with the copy in the data directory.
  */
 
 import { statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { FolderFile, MEMBER_FOLDER_KEY } from '../../member-folder/files.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import { packageVersion } from '../../platform/package-version.ts'
 import { printable } from '../../platform/printable.ts'
@@ -15,8 +16,9 @@ import { buildConfig } from './build.ts'
 import { validateConfig, validateSettings } from './checks.ts'
 import { parseCommandLine } from './command-line.ts'
 import type { Config } from './config.ts'
-import { FOLDER_CONFIG_FILE, MEMBER_FOLDER_KEY, parseConfigFile, parseLegacyConfigFile } from './config-file.ts'
+import { type FileSettings, parseConfigFile, parseLegacyConfigFile } from './config-file.ts'
 import { type EnvironmentVariables, readEnvironment } from './environment.ts'
+import { examineFolder, readKeptFolder, startsFromKept } from './member-folder.ts'
 import { normalizeSettings } from './normalize.ts'
 import { isSecuritySetting, OPTION_ROWS } from './options.ts'
 import { LoadError, type OptionSetting } from './settings.ts'
@@ -89,11 +91,12 @@ export function loadConfig(
 function addFile(settings: Map<string, OptionSetting>, readFile: ReadFile): readonly string[] {
   const file = settings.get('config-file')
   if (file !== undefined && file.text !== '') {
-    const path = isFolder(file.text) ? join(file.text, FOLDER_CONFIG_FILE) : file.text
+    const path = isFolder(file.text) ? join(file.text, FolderFile.options) : file.text
     const parsed = parseConfigFile(path, readOrFail({ ...file, text: path }, readFile))
     if (parsed.isMemberFolder === true) {
-      addFolder(settings, parsed.settings, dirname(path))
-      return parsed.warnings
+      const accepted = keptOptions(new Map(settings), parsed, path, readFile) ?? parsed
+      addFolder(settings, accepted.settings, dirname(path))
+      return accepted.warnings
     }
     for (const [flag, setting] of settings) throwIfSecurityIgnored(flag, setting, parsed.settings.get(flag), path)
     const ignoredSources = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
@@ -106,6 +109,20 @@ function addFile(settings: Map<string, OptionSetting>, readFile: ReadFile): read
   const parsed = parseLegacyConfigFile(legacyFile.text, readOrFail(legacyFile, readFile))
   for (const [flag, setting] of parsed.settings) if (!settings.has(flag)) settings.set(flag, setting)
   return parsed.warnings
+}
+
+/** The options that the member accepted last, if it refuses the folder. Older options could turn TLS or logins off again. */
+function keptOptions(
+  settings: Map<string, OptionSetting>,
+  offered: FileSettings,
+  path: string,
+  readFile: ReadFile,
+): FileSettings | undefined {
+  addFolder(settings, offered.settings, dirname(path))
+  const kept = readKeptFolder(settings.get('data-dir')?.text ?? '', readFile)
+  if (kept === undefined || !startsFromKept(examineFolder(dirname(path), kept, undefined, readFile).refusal))
+    return undefined
+  return parseConfigFile(path, kept.files[FolderFile.options] ?? '')
 }
 
 /**
@@ -125,7 +142,7 @@ function addFolder(
     if (given?.source.startsWith('ETCD_') === false) continue
     const isPath = paths.some(([, option]) => option.flag === flag)
     const fileSetting = isPath ? { ...setting, text: resolve(folder, setting.text) } : setting
-    if (given !== undefined) throwIfSecurityIgnored(flag, given, fileSetting, join(folder, FOLDER_CONFIG_FILE))
+    if (given !== undefined) throwIfSecurityIgnored(flag, given, fileSetting, join(folder, FolderFile.options))
     settings.set(flag, fileSetting)
   }
   if (!settings.has('data-dir')) settings.set('data-dir', { text: dataDirOf(folder), source: folder, fromFlag: false })

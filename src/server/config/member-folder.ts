@@ -1,38 +1,80 @@
 /**
- * The files in a member's folder other than its config file. `muster init` writes one such folder for each member, with its options and
- * certificates. A restore and the member use these files too.
+ * Reads a member's folder from `muster init`, and the copy of it that the member keeps in its data directory. `src/member-folder/` defines
+ * the files.
  */
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import * as v from 'valibot'
+import {
+  type Folder,
+  type FolderRefusal,
+  inspectFolder,
+  type PairCheck,
+  refusalOf,
+} from '../../member-folder/acceptance.ts'
+import { FolderFile, type RootToken } from '../../member-folder/files.ts'
+import { BOOTSTRAP_MARKER } from '../../member-folder/marker.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { replaceFile, undefinedIfMissing } from '../../platform/replace-file.ts'
-import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
+import { recordOf, tryParseJson } from '../../platform/schema.ts'
+import { decodeText, readBytesAsync, readTextFile } from '../../platform/text-file.ts'
 import type { Config } from './config.ts'
 
-export const FolderFile = {
-  /** The CAs that clients trust. The member checks its own certificate against them. */
-  ca: 'ca.pem',
-  peerRules: 'peers.json',
-  rootToken: 'root-token.json',
-  /**
-   * Marks that the cluster has been bootstrapped. It is written on the member's machine and holds the cluster token, so it does not apply
-   * to another cluster.
-   */
-  bootstrapMarker: 'founded',
-} as const
+/** A dot file, so that it outlasts data that are moved away for a restore, and older releases ignore it. */
+export const KEPT_FOLDER_FILE = '.folder.json'
+const KEPT_FOLDER = v.object({ dataClusterId: v.string(), files: recordOf(v.string(), v.string()) })
 
-/** Restrictions on which certificates from the peer CA are accepted on the peer port. */
-export interface PeerRules {
-  /** Keyed by the name of a removed member. Its certificates whose validity begins at or before this time (ISO 8601) are revoked. */
-  readonly revoked: Readonly<Record<string, string>>
-  /** The only accepted issuers, in PEM. Needed when the CA is an intermediate, whose root also signs for other uses. */
-  readonly issuers?: readonly string[] | undefined
+/** The folder that a member accepted last. */
+export interface KeptFolder extends Folder {
+  /** The cluster id of the data that it was used with. */
+  readonly dataClusterId: string
 }
 
-/** The token in the administrator's connection file. */
-export interface RootToken {
-  readonly hash: string
-  /** When the token was found in that file. 0 if unknown. */
-  readonly sinceMs: number
+type ReadFile = (path: string) => string
+
+/** Undefined if there is none that can be read. The member then takes its folder as it is. */
+export function readKeptFolder(dataDir: string, readFile: ReadFile = readTextFile): KeptFolder | undefined {
+  try {
+    const kept = tryParseJson(KEPT_FOLDER, readFile(join(dataDir, KEPT_FOLDER_FILE)))
+    return kept && { ...inspectFolder(kept.files), dataClusterId: kept.dataClusterId }
+  } catch {
+    return undefined
+  }
+}
+
+export function writeKeptFolder(dataDir: string, { dataClusterId, files }: KeptFolder): Promise<void> {
+  return replaceFile(join(dataDir, KEPT_FOLDER_FILE), JSON.stringify({ dataClusterId, files }), { isInternal: true })
+}
+
+/** Reads the folder, and compares it with `kept`. Without a refusal, the member may use `offered`. */
+export function examineFolder(
+  folder: string,
+  kept: Folder | undefined,
+  isSigned: PairCheck = () => true,
+  readFile: ReadFile = readTextFile,
+): { readonly offered?: Folder; readonly refusal: FolderRefusal | undefined } {
+  const files: Record<string, string> = {}
+  let name: string = FolderFile.options
+  try {
+    for (name of Object.values(FolderFile)) {
+      try {
+        files[name] = readFile(join(folder, name))
+      } catch (error) {
+        undefinedIfMissing(error)
+      }
+    }
+    name = FolderFile.options
+    const offered = inspectFolder(files)
+    return { offered, refusal: refusalOf(offered, kept ?? offered, isSigned) }
+  } catch (error) {
+    const reason = `cannot read ${name}: ${messageOf(error)}. Mend that file, or copy the folder again`
+    return { refusal: { isForeign: false, reason } }
+  }
+}
+
+/** Whether a start falls back on the kept folder. A foreign folder is left to the check of the data (`start/folder-check.ts`). */
+export function startsFromKept(refusal: FolderRefusal | undefined): boolean {
+  return refusal?.isForeign === false
 }
 
 /** @throws RangeError */
@@ -49,11 +91,15 @@ export async function readRootToken({ folder, initialRootTokenHash }: Config): P
   throw new RangeError(`${path} is damaged: run muster init, and copy the folder again`)
 }
 
+/** The token of the cluster that was last bootstrapped from this folder, which may have been overwritten since. */
+export async function readBootstrapMarker({ folder }: Config): Promise<string | undefined> {
+  if (folder === undefined) return undefined
+  return (await readBytesAsync(join(folder, BOOTSTRAP_MARKER)).catch(undefinedIfMissing))?.toString().trim()
+}
+
 /** Whether this folder's cluster has been bootstrapped before. */
-export async function isBootstrapped({ folder, initialClusterToken }: Config): Promise<boolean> {
-  if (folder === undefined) return false
-  const bytes = await readBytesAsync(join(folder, FolderFile.bootstrapMarker)).catch(undefinedIfMissing)
-  return bytes?.toString().trim() === initialClusterToken
+export async function isBootstrapped(config: Config): Promise<boolean> {
+  return (await readBootstrapMarker(config)) === config.initialClusterToken
 }
 
 /** Returns false if the marker cannot be written, as on a read-only mount. */
@@ -64,7 +110,7 @@ export async function markBootstrapped(config: Config): Promise<boolean> {
     if (await isBootstrapped(config)) return true
     // Give the file the folder's owner, since root may run a restore on behalf of the member's user.
     const { uid, gid } = await stat(folder)
-    await replaceFile(join(folder, FolderFile.bootstrapMarker), `${initialClusterToken}\n`, {
+    await replaceFile(join(folder, BOOTSTRAP_MARKER), `${initialClusterToken}\n`, {
       isInternal: true,
       permissions: { mode: 0o644, uid, gid },
     })

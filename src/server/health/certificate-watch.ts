@@ -1,4 +1,4 @@
-/** Warns before a certificate of this member expires, and when its files cannot be used. */
+/** Warns before a certificate of this member expires, and when its files cannot be used or are refused. */
 import { runEvery } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { MemberContext } from '../context.ts'
@@ -6,10 +6,11 @@ import type { MemberTls } from '../tls/member-tls.ts'
 
 const POLL_INTERVAL_MS = 1000
 
-export function watchCertificates({ tls, stopping }: MemberContext, alarms: Pick<Alarms, 'warnOrClear'>): void {
+export function watchCertificates({ tls, folder, stopping }: MemberContext, alarms: Pick<Alarms, 'warnOrClear'>): void {
   const check = (): void => {
     alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, Date.now()))
     alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.problem ?? tls.client?.problem)
+    alarms.warnOrClear('MUSTER_FOLDER_REFUSED', folder?.problem)
   }
   runEvery(POLL_INTERVAL_MS, stopping, check)
   check()

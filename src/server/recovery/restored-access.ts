@@ -9,8 +9,8 @@ import { AuthRecords } from '../../auth/records.ts'
 import { tokenIdOf } from '../../auth/token-text.ts'
 import { hasExpired } from '../../auth/tokens.ts'
 import type { SnapshotContents } from '../../disk/backup/contents.ts'
+import type { RootToken } from '../../member-folder/files.ts'
 import type { AuthPut } from '../../store/commands/command.ts'
-import type { RootToken } from '../config/member-folder.ts'
 
 export interface RestoredAccess {
   /** The auth records to write after the restore. */

@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { RESTORE_FOLDER } from '../../disk/data-directory.ts'
 import { StoreError } from '../../store/errors.ts'
 import { MemberError } from '../errors.ts'
 
@@ -33,6 +34,16 @@ export async function checkLookalikeDirectories(directory: string): Promise<void
     'MUSTER_DATA_DIR_UNUSABLE',
     `cannot use "${directory}" as data directory: it holds nothing, and "${lookalike}" beside it holds data. A quote or the line end of a ` +
       `file from Windows was taken for a part of the name. Rename that folder to "${name}", or remove it to start without data`,
+  )
+}
+
+/** @throws MemberError MUSTER_RESTORE_UNFINISHED */
+export function checkNoUnfinishedRestore(directory: string): void {
+  const leftover = join(directory, RESTORE_FOLDER)
+  if (!existsSync(leftover)) return
+  throw new MemberError(
+    'MUSTER_RESTORE_UNFINISHED',
+    `a restore into "${directory}" has failed or still runs. Repeat muster snapshot restore until it succeeds. To start without the backup, remove ${leftover}`,
   )
 }
 

@@ -4,15 +4,17 @@
  * Data take precedence over options. Without this check, a member with the wrong data would serve them under the folder's name and
  * certificates.
  */
+
 import type { MemberJson } from '../../api.ts'
 import type { IdentityRecord } from '../../disk/identity-file.ts'
 import { isUnusedState } from '../../disk/unused-data.ts'
+import { clusterOf } from '../../member-folder/acceptance.ts'
 import { sameUrls } from '../../replica/admission/types.ts'
 import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
-import { clusterId } from '../../replica/start/bootstrap.ts'
+import { clusterId, initialIdentity } from '../../replica/start/bootstrap.ts'
 import { isNewClusterForced } from '../../replica/start/force-new-cluster.ts'
 import type { Config } from '../config/config.ts'
-import { isBootstrapped } from '../config/member-folder.ts'
+import { examineFolder, isBootstrapped, readBootstrapMarker, readKeptFolder } from '../config/member-folder.ts'
 import { MemberError } from '../errors.ts'
 import { startFlags } from './admission-network.ts'
 
@@ -22,6 +24,10 @@ import { startFlags } from './admission-network.ts'
  * - `foreignInUse`: the data belong to another cluster, and an earlier release has served them from this folder, so clients depend on them.
  */
 export type FolderMatch = 'matches' | 'foreignEmpty' | 'foreignInUse'
+
+const SNAPSHOT_OR_MOVE_AWAY =
+  'To move these keys into the new cluster, start the member without the folder, run muster snapshot save, and restore that file on ' +
+  'every member with muster snapshot restore --config-file. To start without them, move the contents of the data directory away'
 
 /** @throws MemberError MUSTER_FOLDER_MISMATCH */
 export async function checkFolderMatch(
@@ -33,6 +39,15 @@ export async function checkFolderMatch(
   const { identity } = state.raft
   if (config.folder === undefined || isNewClusterForced(config, identity.clusterId, metadata)) return 'matches'
   const isFirstStart = config.initialClusterState === 'new' && !(await isBootstrapped(config))
+  if (await isOfAnotherInit(config, config.folder, state, metadata, isFirstStart)) {
+    if (isUnusedState(state)) return 'foreignEmpty'
+    throw new MemberError(
+      'MUSTER_FOLDER_MISMATCH',
+      `${config.folder} is the folder of another cluster than the data in "${config.dataDir}". Nothing was changed. To serve these data, ` +
+        'copy the folder of their own cluster back. If its admin folder is lost, see "The admin folder is lost" in docs/init.md. ' +
+        SNAPSHOT_OR_MOVE_AWAY,
+    )
+  }
   const saved = state.store.members.list()
   // Either list may lack the last change: the saved state lags behind the log, and the identity file is written only once a second.
   const memberLists = identityRecord?.memberId === identity.memberId ? [saved, identityRecord.members] : [saved]
@@ -61,8 +76,33 @@ export async function checkFolderMatch(
     'MUSTER_FOLDER_MISMATCH',
     `${config.folder} is the folder of member "${config.name}" in a cluster of ${config.initialCluster.length}, but "${config.dataDir}" ` +
       `holds the data of member "${self?.name}" at ${self?.peerURLs} in a cluster of ${members.length}. Nothing was changed. ` +
-      'Check both paths. To keep these keys, start the member without the folder, run muster snapshot save, and restore that file on ' +
-      'every member with muster snapshot restore --config-file. To start without them, move the contents of the data directory away',
+      `Check both paths. ${SNAPSHOT_OR_MOVE_AWAY}`,
+  )
+}
+
+/** Whether the data are those of another cluster, which may have the same names and addresses as the folder's. */
+async function isOfAnotherInit(
+  config: Config,
+  folder: string,
+  { raft, store }: StoredMemberState,
+  metadata: LogMetadata,
+  isFirstStart: boolean,
+): Promise<boolean> {
+  const kept = readKeptFolder(config.dataDir)
+  const { offered } = examineFolder(folder, undefined)
+  if (kept?.dataClusterId === raft.identity.clusterId)
+    return kept.cluster !== (offered?.cluster ?? clusterOf(config.initialClusterToken))
+  // The data are from an older release, and name no folder. With a folder of that time they keep starting, and so do restored data.
+  if (!isFirstStart || offered?.generation?.number === 0 || metadata.isRestored || metadata.roster?.isForced)
+    return false
+  // Since this is a first start, a marker is that of the folder which was here before.
+  if ((await readBootstrapMarker(config)) !== undefined) return true
+  const { initialCluster, name, token } = startFlags(config)
+  const isListed = initialCluster.some((member) => member.name === name)
+  return (
+    store.members.list().length > 1 &&
+    isListed &&
+    initialIdentity(initialCluster, name, token).clusterId !== raft.identity.clusterId
   )
 }
 

@@ -28,7 +28,7 @@ import { MemberError } from '../errors.ts'
 import { quarantine } from '../recovery/quarantine.ts'
 import { finishSalvage, salvage } from '../recovery/salvage.ts'
 import { AdmissionNetwork, type AdmissionParts, startFlags } from './admission-network.ts'
-import { checkLookalikeDirectories, withDataDirHint } from './empty-data-dir.ts'
+import { checkLookalikeDirectories, checkNoUnfinishedRestore, withDataDirHint } from './empty-data-dir.ts'
 import { checkFolderMatch, type FolderMatch } from './folder-check.ts'
 import { fileSizesOf, storeSettings } from './settings.ts'
 import { resolveStartState, type StartState } from './start-state.ts'
@@ -65,6 +65,7 @@ export async function openData(
 ): Promise<MemberData> {
   const directory = resolve(config.dataDir)
   seedNameHashes(randomInt(2 ** 30))
+  checkNoUnfinishedRestore(directory)
   await finishSalvage(directory)
   const identityFile = await readIdentityFile(directory)
   const isEtcdDirectory = hasEtcdData(directory)

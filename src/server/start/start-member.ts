@@ -6,6 +6,7 @@
 import type { Logger } from 'pino'
 import { assertNotYarnPnp } from '../../platform/plug-n-play.ts'
 import type { Config } from '../config/config.ts'
+import type { FolderKeeper } from '../folder/folder-keeper.ts'
 import type { MemberRuntimeOptions, RunningMember } from '../running.ts'
 import { type MemberTls, openTls } from '../tls/member-tls.ts'
 import { checkMemberSecurity } from '../tls/security-checks.ts'
@@ -27,9 +28,10 @@ export async function startMember(
   assertNotYarnPnp()
   checkMemberSecurity(config)
   const fileBudget = fileBudgetOf(config)
+  const folder = await openFolder(config, log)
   let tlsOpening: Promise<MemberTls> | undefined
   const tls = (): Promise<MemberTls> => {
-    tlsOpening ??= openTls(config, log)
+    tlsOpening ??= openTls(config, log, folder)
     return tlsOpening
   }
   const startupProgress = new StartupProgress({
@@ -49,12 +51,21 @@ export async function startMember(
       onRowsRead: (...progress) => startupProgress.onRowsRead(...progress),
       onWaitingToJoin: (reason) => startupProgress.onWaitingToJoin(reason),
     })
+    await folder?.bindTo(data.state.raft.identity.clusterId)
     const { assembleMember } = await import('../member.ts')
     startupProgress.onCatchingUp()
-    return await assembleMember(data, { config, log, tls: await tls(), fileBudget, runtime }, startupProgress)
+    return await assembleMember(data, { config, log, tls: await tls(), folder, fileBudget, runtime }, startupProgress)
   } catch (error) {
     await startupProgress.close()
+    await folder?.close()
     await data?.disk.close()
     throw error
   }
+}
+
+async function openFolder({ folder, dataDir }: Config, log: Logger): Promise<FolderKeeper | undefined> {
+  // Imported lazily, since it loads the TLS code.
+  return folder === undefined
+    ? undefined
+    : new (await import('../folder/folder-keeper.ts')).FolderKeeper(folder, dataDir, log)
 }

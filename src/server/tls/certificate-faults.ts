@@ -1,6 +1,6 @@
 /** Finds the reasons why other parties would reject this member's certificate. */
 import type { TlsMaterial } from './certificates.ts'
-import { coversHost, isAmong, isSignedBy } from './chain.ts'
+import { coversHost, isTrustedBy } from './chain.ts'
 
 const PURPOSES = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' }
 
@@ -17,10 +17,8 @@ export function faultsOf(
 ): readonly string[] {
   if (leaf === undefined) return []
   const faults = hosts.filter((host) => !coversHost(leaf, host)).map((host) => `is not valid for ${host}`)
-  const isTrusted = chain.some(
-    (certificate) => isAmong(certificate, trustAnchors) || trustAnchors.some((ca) => isSignedBy(certificate, ca)),
-  )
-  if (trustAnchors.length > 0 && !isTrusted) faults.push('is not signed by any CA that this member trusts')
+  if (trustAnchors.length > 0 && !isTrustedBy(chain, trustAnchors))
+    faults.push('is not signed by any CA that this member trusts')
   for (const purpose of isAlsoClientCert ? (['server', 'client'] as const) : (['server'] as const)) {
     if (leaf.keyUsage?.includes(PURPOSES[purpose]) === false) faults.push(`lacks the extended key usage ${purpose}Auth`)
   }

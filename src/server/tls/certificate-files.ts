@@ -8,7 +8,7 @@
 import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { faultsOf } from './certificate-faults.ts'
-import { filesOf, readMaterial, stampOf, type TlsFile, type TlsMaterial } from './certificates.ts'
+import { filesOf, type PinnedFiles, readMaterial, stampOf, type TlsFile, type TlsMaterial } from './certificates.ts'
 import { requiresCertificate, TLS_LIMITS, type TlsError, type TlsRole } from './settings.ts'
 
 export interface CertificateFilesOptions {
@@ -19,6 +19,7 @@ export interface CertificateFilesOptions {
   readonly nowMs: () => number
   /** Hosts of the https URLs that the member advertises. */
   readonly advertisedHosts?: readonly string[] | undefined
+  readonly pinnedFiles?: PinnedFiles | undefined
   /** Called before each check. Generates a new self-signed pair if the current one has expired. */
   readonly renew?: (current: TlsMaterial) => Promise<void>
 }
@@ -64,8 +65,8 @@ export class CertificateFiles {
    */
   static async open(options: CertificateFilesOptions): Promise<CertificateFiles> {
     const files = filesOf(options.role, options.settings)
-    const stamp = await stampOf(files)
-    const material = await readMaterial(options.role, options.settings)
+    const stamp = await stampOf(files, options.pinnedFiles)
+    const material = await readMaterial(options.role, options.settings, options.pinnedFiles)
     const opened = new CertificateFiles(options, files, material, stamp)
     opened.#timer = setInterval(() => void opened.checkNow(), TLS_LIMITS.pollIntervalMs).unref()
     return opened
@@ -104,19 +105,19 @@ export class CertificateFiles {
   }
 
   async #check(): Promise<void> {
-    const { role, settings, renew, log } = this.#options
+    const { role, settings, renew, log, pinnedFiles } = this.#options
     try {
       await renew?.(this.#material)
     } catch (error) {
       log.error({ tls: role, err: error }, 'cannot renew the self-signed certificate')
     }
     this.#logValidity()
-    const stamp = await stampOf(this.#files)
+    const stamp = await stampOf(this.#files, pinnedFiles)
     if (stamp === this.#stamp) return this.#activate(this.#material, stamp)
     try {
-      const material = await readMaterial(role, settings)
+      const material = await readMaterial(role, settings, pinnedFiles)
       // The files changed during the read, so the result may mix two versions.
-      if ((await stampOf(this.#files)) !== stamp) return
+      if ((await stampOf(this.#files, pinnedFiles)) !== stamp) return
       const regression = this.#regressionIn(material)
       if (regression !== undefined) this.#reject(stamp, regression)
       else this.#activate(material, stamp)

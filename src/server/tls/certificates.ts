@@ -7,11 +7,11 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
+import { FolderFile } from '../../member-folder/files.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
 import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
-import { FolderFile } from '../config/member-folder.ts'
 import { chainOf } from './chain.ts'
 import { opensslCiphers } from './ciphers.ts'
 import { type PeerCheck, peerCheckOf } from './peer-rules.ts'
@@ -29,6 +29,13 @@ export interface TlsFile {
   /** The flag that named it. */
   readonly flag: string
   readonly path: string
+}
+
+/** Files whose contents are taken from memory instead of the disk: those that a member has accepted from its folder. */
+export interface PinnedFiles {
+  /** Undefined if the file is to be read from the disk. Without `text`, it counts as missing. */
+  pinned(path: string): { readonly text: string | undefined } | undefined
+  onChange(listener: () => Promise<unknown>): void
 }
 
 /** All TLS material for client or peer connections, read at one time. */
@@ -78,9 +85,11 @@ function folderFileOf(role: TlsRole, { folder }: TlsConfig): TlsFile {
  * Returns a stamp that changes when the files do: the device, inode, size and times of each. It follows symlinks, so that a swapped link to
  * a directory is detected. Never throws. A missing file gives its error code as the stamp.
  */
-export async function stampOf(files: readonly TlsFile[]): Promise<string> {
+export async function stampOf(files: readonly TlsFile[], pinnedFiles?: PinnedFiles): Promise<string> {
   const stamps = await Promise.all(
     files.map(async ({ path }) => {
+      const pinned = pinnedFiles?.pinned(path)
+      if (pinned !== undefined) return pinned.text
       try {
         const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true })
         return `${dev}.${ino}.${size}.${mtimeNs}.${ctimeNs}`
@@ -98,17 +107,23 @@ export async function stampOf(files: readonly TlsFile[]): Promise<string> {
  * @throws TlsError MUSTER_TLS_FILE: a file cannot be read or has the wrong contents, or certificate and key do not match.
  * MUSTER_TLS_SETTINGS: a cipher suite is unknown.
  */
-export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<TlsMaterial> {
+export async function readMaterial(
+  role: TlsRole,
+  settings: TlsConfig,
+  pinnedFiles?: PinnedFiles,
+): Promise<TlsMaterial> {
   const [certFile, keyFile, caFile, crlFile] = (['cert-file', 'key-file', 'trusted-ca-file', 'crl-file'] as const).map(
     (setting, at): TlsFile => ({ flag: flagOf(role, setting), path: pathsOf(settings)[at] as string }),
   ) as [TlsFile, TlsFile, TlsFile, TlsFile]
   // Read sequentially, so that the same file is reported every time if several are invalid.
-  const cert = await readBytes(certFile)
-  const key = await readBytes(keyFile)
-  const ca = await readBytes(caFile)
-  const crl = await readBytes(crlFile)
+  const cert = await readBytes(certFile, pinnedFiles)
+  const key = await readBytes(keyFile, pinnedFiles)
+  const ca = await readBytes(caFile, pinnedFiles)
+  const crl = await readBytes(crlFile, pinnedFiles)
   const folderFile = folderFileOf(role, settings)
-  const folderBytes = existsSync(folderFile.path) ? await readBytes(folderFile) : undefined
+  const pinned = pinnedFiles?.pinned(folderFile.path)
+  const hasFolderFile = pinned === undefined ? existsSync(folderFile.path) : pinned.text !== undefined
+  const folderBytes = hasFolderFile ? await readBytes(folderFile, pinnedFiles) : undefined
   const presented = cert === undefined ? NO_CERTIFICATES : certificatesIn(certFile, cert)
   const trusted = ca === undefined ? NO_CERTIFICATES : certificatesIn(caFile, ca)
   const privateKey = key === undefined ? undefined : privateKeyIn(keyFile, key)
@@ -161,15 +176,10 @@ function peerCheckIn(file: TlsFile, bytes: Buffer): PeerCheck {
 }
 
 /** @throws TlsError */
-export async function readCertificates(file: TlsFile): Promise<readonly X509Certificate[]> {
-  const { certificates, warnings } = certificatesIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
+export function parseCertificates(file: TlsFile, bytes: Buffer): readonly X509Certificate[] {
+  const { certificates, warnings } = certificatesIn(file, bytes)
   if (warnings.length > 0) throw fileError(file, TRUNCATED)
   return certificates
-}
-
-/** @throws TlsError */
-export async function readPrivateKey(file: TlsFile): Promise<KeyObject> {
-  return privateKeyIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
 }
 
 function pathsOf({ certFile, keyFile, trustedCaFile, crlFile }: TlsConfig): readonly string[] {
@@ -182,8 +192,11 @@ function systemRoots(role: TlsRole, settings: TlsConfig): SecureContextOptions {
   return { ca: [...systemCas()] }
 }
 
-async function readBytes(file: TlsFile): Promise<Buffer | undefined> {
+async function readBytes(file: TlsFile, pinnedFiles: PinnedFiles | undefined): Promise<Buffer | undefined> {
   if (file.path === '') return undefined
+  const pinned = pinnedFiles?.pinned(file.path)
+  if (pinned?.text !== undefined) return Buffer.from(pinned.text)
+  if (pinned !== undefined) throw fileError(file, 'does not exist')
   try {
     const stats = await stat(file.path)
     if (!stats.isFile()) throw fileError(file, 'is not a regular file')
@@ -236,7 +249,8 @@ function orderChain(certificates: readonly X509Certificate[], key: KeyObject | u
   return own === undefined ? [] : [...new Set([...chainOf(own, certificates), ...certificates])]
 }
 
-function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {
+/** @throws TlsError */
+export function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {
   const text = textOf(file, bytes)
   if (text.includes('-----BEGIN OPENSSH PRIVATE KEY-----')) {
     throw fileError(file, "is in OpenSSH's format: convert it to PEM with ssh-keygen -p -m PEM")

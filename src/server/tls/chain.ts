@@ -23,6 +23,10 @@ export function isAmong({ raw }: X509Certificate, others: readonly X509Certifica
   return others.some((other) => other.raw.equals(raw))
 }
 
+export function isTrustedBy(chain: readonly X509Certificate[], cas: readonly X509Certificate[]): boolean {
+  return chain.some((certificate) => isAmong(certificate, cas) || cas.some((ca) => isSignedBy(certificate, ca)))
+}
+
 export function coversHost(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
 }

@@ -5,6 +5,7 @@
 import { join, resolve } from 'node:path'
 import type { Log } from '../../platform/logger.ts'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
+import type { PinnedFiles } from './certificates.ts'
 import { PEER_PORT_ADVICE, unprotectedPeerUrls } from './security-checks.ts'
 import { canServe, isConfigured, TlsError, type TlsRole } from './settings.ts'
 import type { TlsSide } from './tls-side.ts'
@@ -22,7 +23,7 @@ export interface MemberTls {
  *
  * @throws TlsError with one sentence for the user.
  */
-export async function openTls(config: Config, log: Log): Promise<MemberTls> {
+export async function openTls(config: Config, log: Log, folder?: PinnedFiles): Promise<MemberTls> {
   // Authentication may be enabled while the member runs, so this is logged in either case.
   const unprotectedUrls = unprotectedPeerUrls(config)
   if (unprotectedUrls.length > 0) {
@@ -34,9 +35,10 @@ export async function openTls(config: Config, log: Log): Promise<MemberTls> {
   }
   // The metrics listeners use the client side's certificates.
   const clientUrls = [...config.listenClientUrls, ...config.listenMetricsUrls]
-  const client = await openSide('client', config.clientTls, clientUrls, config, log)
+  const client = await openSide('client', config.clientTls, clientUrls, config, log, folder)
   try {
-    const peer = await openSide('peer', config.peerTls, config.listenPeerUrls, config, log)
+    const peer = await openSide('peer', config.peerTls, config.listenPeerUrls, config, log, folder)
+    folder?.onChange(() => Promise.all([client?.checkNow(), peer?.checkNow()]))
     return {
       client,
       peer,
@@ -61,6 +63,7 @@ async function openSide(
   urls: readonly ListenEndpoint[],
   { dataDir, advertiseClientUrls, initialAdvertisePeerUrls }: Config,
   log: Log,
+  pinnedFiles: PinnedFiles | undefined,
 ): Promise<TlsSide | undefined> {
   const httpsUrl = urls.find(({ protocol }) => protocol === 'https')
   if (httpsUrl !== undefined && !canServe(settings)) {
@@ -77,6 +80,7 @@ async function openSide(
     role,
     settings,
     log,
+    pinnedFiles,
     selfSignedFolder: join(resolve(dataDir), 'fixtures', role),
     hosts: urls.map(({ host }) => host),
     advertisedHosts: advertised.filter(({ protocol }) => protocol === 'https').map(({ host }) => host),

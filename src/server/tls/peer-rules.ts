@@ -1,6 +1,6 @@
 /** Applies `peers.json` in a member's folder from `muster init`. That file rejects some otherwise valid certificates on the peer port. */
 import { X509Certificate } from 'node:crypto'
-import type { PeerRules } from '../config/member-folder.ts'
+import type { PeerRules } from '../../member-folder/files.ts'
 import { isSignedBy } from './chain.ts'
 
 /** Why a certificate is refused; undefined if it is not. */

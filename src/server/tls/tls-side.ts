@@ -11,6 +11,7 @@ import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { certificateRejectionReason } from './allowed-names.ts'
 import { CertificateFiles } from './certificate-files.ts'
+import type { PinnedFiles } from './certificates.ts'
 import { type Expiry, expiryOf, isAmong } from './chain.ts'
 import { handshakeFailureReason, verifyErrorReason } from './handshake-errors.ts'
 import type { OverloadSignals } from './handshake-queue.ts'
@@ -27,6 +28,7 @@ export interface TlsSideOptions {
   readonly hosts: readonly string[]
   /** Hosts of the https URLs that the member advertises. */
   readonly advertisedHosts?: readonly string[]
+  readonly pinnedFiles?: PinnedFiles | undefined
   readonly limits?: Partial<TlsLimits>
   /** Wall clock, milliseconds. */
   readonly nowMs?: () => number
@@ -62,7 +64,7 @@ export class TlsSide {
    * @throws TlsError with one sentence for the user, naming the file and the reason.
    */
   static async open(options: TlsSideOptions): Promise<TlsSide | undefined> {
-    const { role, settings: configured, log, selfSignedFolder, hosts, advertisedHosts } = options
+    const { role, settings: configured, log, selfSignedFolder, hosts, advertisedHosts, pinnedFiles } = options
     const nowMs = options.nowMs ?? Date.now
     checkSettings(role, configured)
     if (!isConfigured(configured)) return undefined
@@ -70,7 +72,7 @@ export class TlsSide {
       return new TlsSide(
         options,
         configured,
-        await CertificateFiles.open({ role, settings: configured, log, nowMs, advertisedHosts }),
+        await CertificateFiles.open({ role, settings: configured, log, nowMs, advertisedHosts, pinnedFiles }),
       )
     }
     // Imported lazily, since its ASN.1 library accounts for half of the load time of the TLS code.

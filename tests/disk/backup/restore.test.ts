@@ -84,7 +84,7 @@ test("keeps each key's indexes and remaining TTL, and moves the store index ahea
   expect([kept.storeIndex, kept.history.length]).toEqual([1 + MEMBERS.length, 1])
 })
 
-test('refuses to restore over existing data, and leaves no files after a damaged snapshot', async () => {
+test('refuses to restore over existing data, and leaves only its empty folder after a damaged snapshot', async () => {
   const given = await options((rig) => rig.do(command.set('/a', 'one')))
   await mkdir(join(given.dataDir, 'lost+found'), { recursive: true })
   await restore(given)
@@ -98,7 +98,7 @@ test('refuses to restore over existing data, and leaves no files after a damaged
   const dataDir = `${given.dataDir}-damaged`
   await writeFile(given.file, 'muster snapshot 1\n')
   await expect(restore({ ...given, dataDir })).rejects.toMatchObject({ code: 'MUSTER_BACKUP_DAMAGED' })
-  expect(await readdir(dataDir)).toEqual([])
+  expect(await readdir(dataDir, { recursive: true })).toEqual(['restoring'])
 })
 
 test('an interrupted restore prevents a member from starting, and can be run again', async () => {
@@ -111,8 +111,8 @@ test('an interrupted restore prevents a member from starting, and can be run aga
   expect((await started(given.dataDir)).store.tree.find('/a')?.value).toBe('one')
 })
 
-test('refuses a snapshot with a newer feature level, and leaves no files', async () => {
+test('refuses a snapshot with a newer feature level, and leaves only its empty folder', async () => {
   const given = await options((rig) => rig.do({ kind: 'raiseLevel', to: LEVEL_MAX + 1 }))
   await expect(restore(given)).rejects.toMatchObject({ code: 'MUSTER_BACKUP_NEWER' })
-  expect(await readdir(given.dataDir)).toEqual([])
+  expect(await readdir(given.dataDir, { recursive: true })).toEqual(['restoring'])
 })

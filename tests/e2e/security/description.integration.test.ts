@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { parseDescription } from '../../../bin/muster/init/cluster-description.ts'
+import { parseDescription } from '../../../src/init/plan/cluster-description.ts'
 import { initCluster } from '../../support/init-cluster.ts'
 import { fileBlocks } from '../../support/page-blocks.ts'
 

@@ -102,7 +102,7 @@ test("init --add creates a member folder that works when moved and with the cont
   await start(`${image}exec musterd`).untilOutput(/^musterd is ready/m)
   expect(await run(`${image}muster healthcheck; ls volume`)).toMatch(/^healthy: https.*\ncluster.json/)
   expect((await connect().get('/k', { endpoint: seat.url })).node.value).toBe('v')
-  expect(await run('muster init --renew')).toContain('muster-cluster/d has a new')
+  expect(await run('muster init --renew')).toMatch(/Copy muster-cluster\/d .*server.pem.*peer.pem/)
   expect(members.map(({ stderr }) => stderr).join()).toMatch(/audit=member.added by=root .*peerURLs=/)
 })
 

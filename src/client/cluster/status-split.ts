@@ -1,6 +1,7 @@
 /** Detects endpoints that belong to different clusters. Each of those clusters may be healthy, and all may have the same cluster id. */
-import type { Status } from '../../../src/client/cluster/status.ts'
-import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+
+import type { ClusterClient } from '../cluster-client.ts'
+import type { Status } from './status.ts'
 
 /** Queries the endpoints and returns at most one alarm. Endpoints that do not respond are reported elsewhere. */
 export async function checkForSplitCluster(

@@ -3,10 +3,10 @@
  * preserve its comments.
  */
 import * as v from 'valibot'
-import { parseWith } from '../../../src/platform/schema.ts'
-import { readYaml, readYamlToEdit } from '../../../src/platform/yaml-text.ts'
-import { parseEndpoint } from '../../../src/server/config/urls.ts'
-import { convertWith, nameMap, objectOf, readYamlAsStrings, STRING_SCALAR_OPTIONS } from '../cli/yaml-schema.ts'
+import { parseWith } from '../../platform/schema.ts'
+import { convertWith, nameMap, objectOf, readYamlAsStrings, STRING_SCALAR_OPTIONS } from '../../platform/yaml-schema.ts'
+import { readYamlToEdit } from '../../platform/yaml-text.ts'
+import { parseEndpoint } from '../../server/config/urls.ts'
 import { appendSpec, CLIENT_PORT, type MemberSpec, type MusterdOptions, parseHost } from './member-spec.ts'
 
 export const DESCRIPTION_FILE = 'cluster.yaml'
@@ -124,15 +124,11 @@ export function memberEntryOf({ host, peerHost = host, clientPort, peerPort }: M
 }
 
 /** Returns the YAML text with one value set. An undefined value removes the field. */
-export function setYamlValue(text: string, path: readonly string[], value: string | object | undefined): string {
+export function setYamlValue(text: string, path: readonly string[], value: unknown): string {
   const document = readYamlToEdit(text, STRING_SCALAR_OPTIONS)
   if (value === undefined) document.deleteIn(path)
-  else document.setIn(path, value)
+  else document.setIn(path, document.createNode(value))
   return document.toString({ lineWidth: 0 })
-}
-
-export function parseYamlDocument(text: string): ReturnType<typeof readYaml> {
-  return readYaml(text, STRING_SCALAR_OPTIONS)
 }
 
 /** Throws an error that names the invalid field. */

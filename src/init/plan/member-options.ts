@@ -1,20 +1,21 @@
 /**
- * Generates a member's `musterd.yaml` from the cluster description (`admin/cluster.yaml`), and preserves manual edits.
- *
- * The record (`admin/cluster.json`) stores what was last written. Its field `seats` lists the members, and `isFounded` is true once the
- * cluster has been bootstrapped.
+ * Generates a member's `musterd.yaml` from the cluster description. It preserves manual edits, whether they were made next to the admin folder
+ * or on the member's machine.
  */
-import { existsSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
-import { readTextFile } from '../../../src/platform/text-file.ts'
-import { FOLDER_CONFIG_FILE, MEMBER_FOLDER_KEY } from '../../../src/server/config/config-file.ts'
-import { loadConfig } from '../../../src/server/config/load.ts'
-import { printNotice } from '../cli/exit.ts'
+import {
+  FolderFile,
+  MEMBER_FOLDER_KEY,
+  manifestIn,
+  type OptionValues,
+  optionsIn,
+  stampOptions,
+} from '../../member-folder/files.ts'
 import type { AdminFolder } from './admin-folder.ts'
-import { DESCRIPTION_FILE, parseYamlDocument, setYamlValue, withErrorContext } from './cluster-description.ts'
+import { DESCRIPTION_FILE, setYamlValue, withErrorContext } from './cluster-description.ts'
+import { answerOf } from './comparison.ts'
 import { clientUrlOf, httpsUrl, type MemberSpec, type MusterdOptions, peerUrlOf, withoutTls } from './member-spec.ts'
-import type { PendingFiles } from './pending-files.ts'
 
 const FILE_HEADER = `# Start this member with: musterd --config-file THIS-FOLDER
 # muster init writes this file from admin/${DESCRIPTION_FILE}. Paths are relative to this folder.
@@ -40,7 +41,7 @@ export function memberOptionsFor(
   initialCluster: readonly string[],
 ): MusterdOptions {
   const { allowsPlainHttp } = description
-  const options = {
+  return {
     [MEMBER_FOLDER_KEY]: 'true',
     ...addressOptionsOf(spec, '::', allowsPlainHttp),
     'initial-cluster': initialCluster.toSorted().join(),
@@ -54,34 +55,59 @@ export function memberOptionsFor(
     ...description.options,
     ...spec.options,
   }
-  const loaded = loadConfig(['--config-file', DESCRIPTION_FILE], {}, () => formatOptions(options))
-  const problem =
-    'exit' in loaded
-      ? loaded.exit.stderr?.split('\n')[0]
-      : loaded.warnings.find((text) => text.startsWith('unrecognized'))
-  if (problem !== undefined) throw new RangeError(`the options of ${spec.name} cannot be used: ${problem}`)
-  return options
 }
 
-/** A manual edit is kept until the description changes that option. @returns whether a running member has to be restarted. */
-export async function updateOptionsFile(
-  adminFolder: AdminFolder,
+/** A manual edit is kept until the description changes that option. `needsRestart`: a running member has to be restarted. */
+export function updateOptionsFile(
+  admin: AdminFolder,
   spec: MemberSpec,
   wanted: MusterdOptions,
-  changes: PendingFiles,
-): Promise<boolean> {
-  const path = join(adminFolder.memberFolder(spec), FOLDER_CONFIG_FILE)
-  const lastWritten = lastWrittenOptions(adminFolder, spec)
-  let text = (existsSync(path) && withErrorContext(path, () => readTextFile(path))) || formatOptions(wanted)
-  const current = withErrorContext(path, () => parseYamlDocument(text))
-  const flags = Object.keys({ ...lastWritten, ...wanted })
-  for (const flag of flags.filter((one) => current.get(one) !== wanted[one])) {
-    if (wanted[flag] !== lastWritten[flag] || BOOTSTRAP_OPTIONS.test(flag) || !current.has(flag))
-      text = withErrorContext(path, () => setYamlValue(text, [flag], wanted[flag]))
-    else printNotice(`${path} keeps your own ${flag}. Put it into ${DESCRIPTION_FILE}, or delete its line`)
+): { readonly options: OptionValues; readonly needsRestart: boolean } {
+  const { draft, inputs } = admin
+  const problem = inputs.parsers.optionsProblem(formatOptions(wanted))
+  if (problem !== undefined) throw new RangeError(`the options of ${spec.name} cannot be used: ${problem}`)
+  const path = join(admin.memberFolder(spec), FolderFile.options)
+  const lastWritten = lastWrittenOptions(admin, spec)
+  let text = draft.text(path) || currentTextOnMachine(admin, spec) || formatOptions(wanted)
+  const options = { ...withErrorContext(path, () => optionsIn(text)) }
+  const set = (flag: string, value: unknown): void => {
+    text = withErrorContext(path, () => setYamlValue(text, [flag], value))
+    if (value === undefined) delete options[flag]
+    else options[flag] = value
   }
-  await changes.set(path, text)
-  return flags.some((flag) => wanted[flag] !== lastWritten[flag] && !BOOTSTRAP_OPTIONS.test(flag))
+  for (const [flag, value] of editsOnMachine(admin, spec, options)) {
+    set(flag, value)
+    draft.notices.add(`${flag} was edited on the machine of ${spec.name}, and is now in ${path} too`)
+  }
+  const flags = Object.keys({ ...lastWritten, ...wanted })
+  for (const flag of flags.filter((one) => options[one] !== wanted[one])) {
+    if (wanted[flag] !== lastWritten[flag] || BOOTSTRAP_OPTIONS.test(flag) || !(flag in options))
+      set(flag, wanted[flag])
+    else draft.notices.add(`${path} keeps your own ${flag}. Put it into ${DESCRIPTION_FILE}, or delete its line`)
+  }
+  draft.write(path, stampOptions(text, options))
+  return {
+    options,
+    needsRestart: flags.some((flag) => wanted[flag] !== lastWritten[flag] && !BOOTSTRAP_OPTIONS.test(flag)),
+  }
+}
+
+/** The file of a member that is not behind. It stands in for one that is missing here. */
+function currentTextOnMachine(admin: AdminFolder, { name }: MemberSpec): string | undefined {
+  const { identity, contents } = answerOf(admin, name) ?? {}
+  return identity?.generation?.id === admin.record.generation?.id ? contents?.files[FolderFile.options] : undefined
+}
+
+/** The options that have changed on the machine since the member got its folder, and have not changed in `local`. */
+function editsOnMachine(admin: AdminFolder, { name }: MemberSpec, local: OptionValues): readonly [string, unknown][] {
+  const files = answerOf(admin, name)?.contents?.files
+  const received = files && (manifestIn(files)?.options ?? admin.record.optionsOfGenerationZero?.[name])
+  if (files === undefined || received === undefined) return []
+  const isAsReceived = (flag: string, value: unknown): boolean =>
+    JSON.stringify(value) === JSON.stringify(received[flag])
+  return Object.entries(optionsIn(files[FolderFile.options] ?? '')).filter(
+    ([flag, value]) => !BOOTSTRAP_OPTIONS.test(flag) && !isAsReceived(flag, value) && isAsReceived(flag, local[flag]),
+  )
 }
 
 function lastWrittenOptions({ record }: AdminFolder, { name }: MemberSpec): MusterdOptions {

@@ -3,8 +3,8 @@
  * `no`.
  */
 import * as v from 'valibot'
-import { strictObject } from '../../../src/platform/schema.ts'
-import { readYaml, type YamlOptions } from '../../../src/platform/yaml-text.ts'
+import { strictObject } from './schema.ts'
+import { readYaml, type YamlOptions } from './yaml-text.ts'
 
 export const STRING_SCALAR_OPTIONS: YamlOptions = { schema: 'failsafe', customTags: ['null'], merge: true }
 const NOT_A_MAP_MESSAGE = 'expected names, each with a colon'
