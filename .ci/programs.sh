@@ -2,7 +2,7 @@
 # The programs of others that tests need.
 
 install_packages() {
-  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git gunicorn haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales nginx-light openssl patchelf patroni postgresql procps prometheus python3-consul2 python3-etcd systemd systemd-container unbound wrk zsh' policy=
+  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git gunicorn haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales nginx-light openssl patchelf patroni postgresql procps prometheus python3-consul2 python3-etcd systemd systemd-container unbound wget wrk zsh' policy=
   # A machine with Google's tools has it from there, and the two packages do not go together.
   command -v kubectl >/dev/null || wanted="$wanted kubernetes-client"
   # Their services are not wanted, only their programs.
@@ -19,7 +19,7 @@ install_packages() {
 
 programs_present() {
   local program missing=
-  for program in caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wrk zsh; do
+  for program in caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wget wrk zsh; do
     command -v $program >/dev/null || missing="$missing $program"
   done
   ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql-server"

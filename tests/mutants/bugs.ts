@@ -4,6 +4,7 @@ import { ACCESS_BUGS } from './access-bugs.ts'
 import { ADMISSION_BUGS } from './admission-bugs.ts'
 import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
+import { INIT_BUGS } from './init-bugs.ts'
 import { OUTAGE_BUGS } from './outage-bugs.ts'
 import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
@@ -23,4 +24,5 @@ export const BUGS: readonly Bug[] = [
   ...SUPERVISOR_BUGS,
   ...ROLLOUT_BUGS,
   ...OUTAGE_BUGS,
+  ...INIT_BUGS,
 ]

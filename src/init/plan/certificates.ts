@@ -11,7 +11,7 @@ import type { MemberSpec } from './member-spec.ts'
 const SECOND_MS = 1000
 
 export const NO_KEYS_ADVICE =
-  'this admin folder lacks the keys of the CAs that members use. Copy the folders, and run muster init --replace-ca sign'
+  'this admin folder lacks the keys of the CAs that members use. Copy the folders, and run muster init --replace-ca sign. If a member refuses its folder, use --replace-ca now'
 
 /** The files of a CA that is to replace the present one. */
 export function nextCaFiles(name: CaName): CaFiles {

@@ -3,7 +3,7 @@ import { CONNECTION_FILE, folderStartCommand } from '../../client/cluster/new-me
 import { commandLine } from '../../platform/shell-words.ts'
 import { AdminFolder } from './admin-folder.ts'
 import { planAdoption } from './adopt.ts'
-import { lacksCaKeys, writeFreshCas } from './certificates.ts'
+import { lacksCaKeys, NO_KEYS_ADVICE, writeFreshCas } from './certificates.ts'
 import { CA_NAMES, DESCRIPTION_FILE, defaultCaFiles } from './cluster-description.ts'
 import { compareWithMembers } from './comparison.ts'
 import { Draft, type Plan } from './draft.ts'
@@ -31,6 +31,7 @@ export function planInit(inputs: PlanInputs): Plan {
   else if (mode.kind === 'replaceCa') planCaStep(admin, mode.step)
   else if (mode.kind === 'update') planUpdate(admin)
   else planRefresh(admin)
+  if (lacksCaKeys(admin)) draft.notices.add(NO_KEYS_ADVICE)
   admin.save()
   return draft.toPlan()
 }

@@ -93,7 +93,7 @@ function requireMembersLoadedCas(admin: AdminFolder, next: readonly Authority[],
     const earlierStep = `muster init --replace-ca ${step === 'sign' ? 'trust' : 'sign'}`
     throw new NotLoadedError(
       loaded === undefined
-        ? `${spec.name} does not answer, so it may lack the new CAs: start it, or run muster init --remove ${spec.name}`
+        ? `${spec.name} does not answer with a certificate of these CAs. Start it, or run muster init --remove ${spec.name}. If it runs, only --replace-ca now helps`
         : `${spec.name} has not loaded the files of the previous step: run ${earlierStep}, and copy ${admin.memberFolder(spec)} to ${spec.host}`,
     )
   }

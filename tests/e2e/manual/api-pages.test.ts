@@ -47,7 +47,12 @@ test.each([
     // It would remove the only member.
     leftOut: ['DELETE /v2/admin/machines/{name}'],
   },
-  { name: 'api-muster.md', paths: /^\/muster\//, leftOut: [] },
+  {
+    name: 'api-muster.md',
+    paths: /^\/muster\//,
+    // Only a member from muster init has them. operator-slips.test.ts checks their responses.
+    leftOut: ['GET /muster/v1/folder/generation', 'GET /muster/v1/folder'],
+  },
 ])(
   '$name has a curl example for every operation, and each returns the documented response',
   async ({ name, paths, leftOut }) => {
