@@ -43,15 +43,16 @@ function markFounded(directory: string): void {
     const record = readTextFile(join(directory, ADMIN_FOLDER, RECORD_FILE))
     const { clusterToken, seats } = JSON.parse(record) as { clusterToken: string; seats: { name: string }[] }
     for (const name of [...seats.map((spec) => spec.name), ADMIN_FOLDER])
-      ignoringErrors(() => writeFileSync(join(directory, name, BOOTSTRAP_MARKER), `${clusterToken}\n`, { flag: 'wx' }))
+      ignoringErrors(() =>
+        writeFileSync(join(directory, name, BOOTSTRAP_MARKER), `${clusterToken}\n`, { flag: 'wx', flush: true }),
+      )
   })
 }
 
-/** A folder may be read-only, moved away or marked already. None of that concerns the command that runs. */
 function ignoringErrors(work: () => void): void {
   try {
     work()
   } catch {
-    // See above.
+    // A folder may be read-only, moved away or marked already. None of that concerns the command that runs.
   }
 }

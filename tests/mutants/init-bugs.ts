@@ -77,6 +77,7 @@ export const INIT_BUGS: readonly Bug[] = [
     'member-folder/generation',
     'offered.forcedMs > known.createdMs',
     'offered.forcedMs > 0',
+    'tests/member-folder/generation.test.ts',
   ),
   bug(
     'a forced generation does not reach a member that was down',

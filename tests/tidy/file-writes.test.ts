@@ -20,6 +20,7 @@ const ALLOWED = {
   'bin/muster/transfer/export.ts': 'streams into a pipe or a draft',
   'bin/muster/transfer/import.ts': 'writes a temporary file',
   'bin/loading/cached-scripts.ts': 'a disposable cache, written synchronously by the loader',
+  'src/init/mark-founded.ts': 'creates a marker synchronously, since the command may exit next',
   'src/agents/supervisor/orphans.ts': 'a pid, which means nothing after a power cut',
   'bin/runtime/fetch.ts': 'runs on a Node.js that is too old for src/',
   'bin/runtime/launchers.ts': 'runs on a Node.js that is too old for src/',

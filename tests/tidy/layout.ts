@@ -248,7 +248,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/rollout/',
       'src/attention/',
       'src/init/',
-      'src/member-folder/marker.ts',
+      'src/member-folder/',
       'src/disk/backup/',
       'src/disk/etcd/',
       'src/server/config/',

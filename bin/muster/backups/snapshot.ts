@@ -18,6 +18,7 @@ import {
 import { BackupError } from '../../../src/disk/backup/errors.ts'
 import type { SnapshotHeader } from '../../../src/disk/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
+import type { Folder } from '../../../src/member-folder/acceptance.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -27,6 +28,7 @@ import {
   readKeptFolder,
   readRootToken,
   startsFromKept,
+  writeKeptFolder,
 } from '../../../src/server/config/member-folder.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { planRestoredAccess, type RestoredAccess } from '../../../src/server/recovery/restored-access.ts'
@@ -184,7 +186,7 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
   const { config } = loaded
   checkBootstrap(config)
-  requireCurrentFolder(config)
+  const memberFolder = currentFolder(config)
   const { name, dataDir, folder, initialClusterToken: token } = config
   const members = config.initialCluster.map((member) => ({
     name: member.name,
@@ -215,6 +217,8 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   })
   // With the marker, the member refuses to start empty: after a failure, or if it is later given the wrong data directory.
   await markBootstrapped(config)
+  // The data have this folder's token for root, so they must not run with another cluster's folder.
+  if (memberFolder !== undefined) await writeKeptFolder(dataDir, { ...memberFolder, dataClusterId: restored.clusterId })
   const { tokens, notices } = access
   for (const notice of notices) printNotice(notice)
   const { clusterId, memberId, contents } = restored
@@ -236,11 +240,12 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     printLine(`Restore the same file for ${otherMemberNames.join(' and ')} too, then start them all.`)
 }
 
-/** An old folder would give root a token that may have been revoked. */
-function requireCurrentFolder({ folder, dataDir }: Config): void {
-  if (folder === undefined) return
-  const { refusal } = examineFolder(folder, readKeptFolder(dataDir))
+/** @throws RangeError if the member would refuse its folder. An old one would give root a token that may have been revoked. */
+function currentFolder({ folder, dataDir }: Config): Folder | undefined {
+  if (folder === undefined) return undefined
+  const { offered, refusal } = examineFolder(folder, readKeptFolder(dataDir))
   if (startsFromKept(refusal)) throw new RangeError(`the member refuses the folder ${folder}: ${refusal?.reason}`)
+  return offered
 }
 
 /**

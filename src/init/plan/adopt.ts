@@ -10,7 +10,7 @@ import { parseEndpoint } from '../../server/config/urls.ts'
 import { AdminFolder } from './admin-folder.ts'
 import { nextCaFiles, writeFreshCas } from './certificates.ts'
 import { CA_NAMES, defaultCaFiles, withErrorContext } from './cluster-description.ts'
-import { answerOf, compareWithMembers, keepRevocations } from './comparison.ts'
+import { answerOf, compareWithMembers, keepRevocations, ownAnswers } from './comparison.ts'
 import type { Draft } from './draft.ts'
 import { planFolders } from './folders.ts'
 import type { MemberAnswer, PlanInputs } from './inputs.ts'
@@ -93,6 +93,13 @@ function recoverAdminFolder(
   const described = admin.description.memberSpecs
   admin.updateRecord({
     seats: described,
+    optionsOfGenerationZero: Object.fromEntries(
+      ownAnswers(admin).flatMap(({ name, contents }) =>
+        contents === undefined || FolderFile.manifest in contents.files
+          ? []
+          : [[name, optionsIn(contents.files[FolderFile.options] ?? '')]],
+      ),
+    ),
     options: Object.fromEntries(described.map((spec) => [spec.name, memberOptionsFor(admin, spec, [])])),
   })
   admin.finishSetUp()

@@ -23,7 +23,7 @@ export function lacksCaKeys(admin: AdminFolder): boolean {
   return CA_NAMES.some((name) => lacksKey(admin, name))
 }
 
-function lacksKey(admin: AdminFolder, name: CaName): boolean {
+export function lacksKey(admin: AdminFolder, name: CaName): boolean {
   const has = (file: string): boolean => admin.draft.bytes(admin.filePath(file)) !== undefined
   return !has(admin.description[name].key) && has(nextCaFiles(name).key)
 }

@@ -16,7 +16,7 @@ import { DAY_MS } from '../../platform/expiry.ts'
 import { isoTimeOf } from '../../platform/iso-time.ts'
 import { commandLine } from '../../platform/shell-words.ts'
 import type { AdminFolder } from './admin-folder.ts'
-import { certificateRequest, lacksCaKeys, NO_KEYS_ADVICE, readCa, revokeMember } from './certificates.ts'
+import { certificateRequest, lacksKey, NO_KEYS_ADVICE, readCa, revokeMember } from './certificates.ts'
 import { answerOf, beginGeneration } from './comparison.ts'
 import { FileMode, jsonText } from './draft.ts'
 import type { Authority } from './inputs.ts'
@@ -90,7 +90,7 @@ function planCredentials(admin: AdminFolder, spec: MemberSpec, [clientCa, peerCa
   for (const [ca, caFile, pairFile] of sides) {
     const knownCas = draft.bytes(join(folder, caFile))?.toString()
     draft.write(join(folder, caFile), ca.trusted.join(''))
-    if (lacksCaKeys(admin)) {
+    if (lacksKey(admin, ca.name)) {
       if (isRenewal || !record.seats.some(({ name }) => name === spec.name)) throw new RangeError(NO_KEYS_ADVICE)
       continue
     }

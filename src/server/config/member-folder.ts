@@ -15,7 +15,7 @@ import {
 import { FolderFile, type RootToken } from '../../member-folder/files.ts'
 import { BOOTSTRAP_MARKER } from '../../member-folder/marker.ts'
 import { messageOf } from '../../platform/coded-error.ts'
-import { replaceFile, undefinedIfMissing } from '../../platform/replace-file.ts'
+import { MODE_PRIVATE, replaceFile, undefinedIfMissing } from '../../platform/replace-file.ts'
 import { recordOf, tryParseJson } from '../../platform/schema.ts'
 import { decodeText, readBytesAsync, readTextFile } from '../../platform/text-file.ts'
 import type { Config } from './config.ts'
@@ -43,7 +43,7 @@ export function readKeptFolder(dataDir: string, readFile: ReadFile = readTextFil
 }
 
 export function writeKeptFolder(dataDir: string, { dataClusterId, files }: KeptFolder): Promise<void> {
-  return replaceFile(join(dataDir, KEPT_FOLDER_FILE), JSON.stringify({ dataClusterId, files }), { isInternal: true })
+  return writeForMember(dataDir, KEPT_FOLDER_FILE, JSON.stringify({ dataClusterId, files }), MODE_PRIVATE)
 }
 
 /** Reads the folder, and compares it with `kept`. Without a refusal, the member may use `offered`. */
@@ -108,14 +108,15 @@ export async function markBootstrapped(config: Config): Promise<boolean> {
   if (folder === undefined) return false
   try {
     if (await isBootstrapped(config)) return true
-    // Give the file the folder's owner, since root may run a restore on behalf of the member's user.
-    const { uid, gid } = await stat(folder)
-    await replaceFile(join(folder, BOOTSTRAP_MARKER), `${initialClusterToken}\n`, {
-      isInternal: true,
-      permissions: { mode: 0o644, uid, gid },
-    })
+    await writeForMember(folder, BOOTSTRAP_MARKER, `${initialClusterToken}\n`, 0o644)
     return true
   } catch {
     return false
   }
+}
+
+/** The file gets the directory's owner, since root may run a restore on behalf of the member's user. */
+async function writeForMember(directory: string, name: string, text: string, mode: number): Promise<void> {
+  const { uid, gid } = await stat(directory)
+  await replaceFile(join(directory, name), text, { isInternal: true, permissions: { mode, uid, gid } })
 }

@@ -92,7 +92,7 @@ async function isOfAnotherInit(
   const { offered } = examineFolder(folder, undefined)
   if (kept?.dataClusterId === raft.identity.clusterId)
     return kept.cluster !== (offered?.cluster ?? clusterOf(config.initialClusterToken))
-  // The data are from an older release, and name no folder. With a folder of that time they keep starting, and so do restored data.
+  // The data are from an older release, and name no folder. With a folder of that time they keep starting, and so do data that were restored without a folder.
   if (!isFirstStart || offered?.generation?.number === 0 || metadata.isRestored || metadata.roster?.isForced)
     return false
   // Since this is a first start, a marker is that of the folder which was here before.

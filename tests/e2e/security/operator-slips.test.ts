@@ -95,7 +95,7 @@ test("three members of a trial on 1.3.0 refuse a new cluster's folders, though n
 })
 
 test('once any command has reached the cluster, its folders found no other, and a late member still joins', async () => {
-  const { run, refusal, copy, command, startAll, healthy } = await onMachines(['a', 'b', 'c'])
+  const { run, refusal, copy, command, startAll, healthy, seats } = await onMachines(['a', 'b', 'c'])
   await refusal('muster --total-timeout 100ms set /early 1')
   await copy()
   const members = await startAll(['a', 'b'])
@@ -113,6 +113,8 @@ test('once any command has reached the cluster, its folders found no other, and 
   for (const text of await Promise.all(['b', 'c'].map((name) => refusal(command(name)))))
     expect(text).toContain('snapshot restore --config-file')
   for (const name of ['a', 'b', 'c']) await run(restore('backup.snap', name))
+  await run(`muster init --dir other ${seats.map(({ word }) => word).join(' ')}`)
+  expect(await refusal('musterd --config-file other/a --data-dir data-a')).toContain('folder of another cluster')
   await startAll()
   expect(await run('muster get /k')).toBe('v\n')
 })

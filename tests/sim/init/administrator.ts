@@ -8,7 +8,7 @@ import type { Plan } from '../../../src/init/plan/draft.ts'
 import { BACKDATED_MS } from '../../../src/init/plan/inputs.ts'
 import { parseMemberArg } from '../../../src/init/plan/member-spec.ts'
 import { planInit } from '../../../src/init/plan/plan.ts'
-import { FolderFile, optionsIn, revokedIn } from '../../../src/member-folder/files.ts'
+import { FolderFile, manifestIn, optionsIn, revokedIn } from '../../../src/member-folder/files.ts'
 import { BOOTSTRAP_MARKER } from '../../../src/member-folder/marker.ts'
 import { startsFromKept } from '../../../src/server/config/member-folder.ts'
 import { clientUrlOf, enroll, examine, HOSTS, newCluster, reload, serves, settle } from './machines.ts'
@@ -135,23 +135,36 @@ export async function init(
     })
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error
+    checkThatRepeatingLeadsOn(copy)
     world.log.push(`  init ${words}: interrupted after ${changesMax} of ${plan.actions.length} actions`)
     return {}
   }
   world.log.push(`  init ${words}: generation ${recordIn(copy).generation.number} (${recordIn(copy).generation.id})`)
   const lacksKeys = request.mode.kind === 'adopt' || plan.notices.includes(NO_KEYS_ADVICE)
-  checkThatCopyingLeadsOn(world, copy, state, lacksKeys)
+  checkThatCopyingLeadsOn(world, copy, state, lacksKeys, request.force)
   return { instructions: plan.instructions.join('\n'), lacksKeys, answers: state.answers }
 }
 
+/** A member may get a folder of the interrupted run. The next run from this copy must not take that for somebody else's. */
+function checkThatRepeatingLeadsOn(copy) {
+  const { seats, generation } = recordIn(copy)
+  for (const { name } of seats) {
+    const written = manifestIn(folderIn(copy, name))?.generation
+    assert(
+      written === undefined || [generation?.id, ...(generation?.ancestors ?? [])].includes(written.id),
+      `the folder of ${name} is ahead of its admin folder`,
+    )
+  }
+}
+
 /** A run that ends well says to copy the folders. So every member that it has asked must accept them, and lose no revocation by them. */
-function checkThatCopyingLeadsOn(world, copy, { answers }, lacksKeys) {
+function checkThatCopyingLeadsOn(world, copy, { answers }, lacksKeys, isForced) {
   for (const { name, contents } of answers) {
     const { accepted } = world.machines[name]
     if (!recordIn(copy).seats.some((seat) => seat.name === name)) continue
     const { offered, refusal } = examine({ ...accepted.files, ...folderIn(copy, name) }, accepted)
     // Without the CAs' keys, a folder brings no certificate to a member that has other CAs. The next step says so.
-    if (refusal?.isForeign || (contents === undefined && lacksKeys)) continue
+    if (refusal?.isForeign || (lacksKeys && (isForced || contents === undefined))) continue
     assert(refusal === undefined, `init went on, but ${name} refuses its folder: ${refusal?.reason}`)
     for (const [removed, time] of Object.entries(revokedIn(contents?.files ?? {})))
       assert(revokedIn(offered.files)[removed] >= time, `init forgets that ${name} has revoked ${removed}`)

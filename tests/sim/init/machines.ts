@@ -50,7 +50,7 @@ function accept(machine, folder) {
   machine.accepted = folder
   if (machine.data === undefined) return
   machine.kept = folder
-  if (kept?.cluster !== folder.cluster) machine.distrusted = { cas: new Set(), revoked: {} }
+  if (kept !== undefined && kept.cluster !== folder.cluster) machine.distrusted = { cas: new Set(), revoked: {} }
   if (kept?.cluster !== folder.cluster || kept.generation === undefined) return
   // --force is the one way back, and says so.
   if (folder.generation?.forcedMs > kept.generation.forcedMs) distrusted.cas.clear()
