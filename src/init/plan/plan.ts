@@ -61,7 +61,7 @@ function firstInstructions(admin: AdminFolder): readonly string[] {
 function adminFolderInstructions(admin: AdminFolder): readonly string[] {
   const description = admin.filePath(DESCRIPTION_FILE)
   return [
-    `${admin.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
+    `${admin.path} has the keys of the CAs and root's token. Keep it secret, and keep a current copy. To use it:`,
     `  export MUSTER_CONNECTION=${commandLine([admin.filePath(CONNECTION_FILE)])}`,
     admin.description.allowsPlainHttp
       ? `The cluster is not secure yet. When all clients use TLS and a login, remove "plain" from ${description} and run: muster init`

@@ -14,8 +14,10 @@ import { type PinnedFiles, stampOf, type TlsFile } from '../tls/certificates.ts'
 import { TLS_LIMITS } from '../tls/settings.ts'
 import { hostsIn, isSignedPair } from './pair-check.ts'
 
-/** Changed files are read once they have stayed the same for this long, so that a copy in progress raises no warning. */
+/** Changed files are read once they have stayed the same for this long, since a copy arrives one file at a time. */
 const SETTLE_MS = 200
+/** A refusal is reported once it has lasted this long, so that a slow copy raises no warning. */
+const REPORT_AFTER_MS = 1500
 
 export class FolderKeeper implements FolderPort, PinnedFiles {
   readonly #path: string
@@ -26,6 +28,8 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
   /** Undefined if the folder has never been readable. */
   #accepted: Folder | undefined
   #refusal: FolderRefusal | undefined
+  /** Monotonic time. A refusal at the start is reported at once. */
+  #refusedSinceMs = Number.NEGATIVE_INFINITY
   /** The files that the data directory holds. */
   #saved: Folder | undefined
   /** Set once the data are known to belong to this folder. Nothing is saved before that. */
@@ -49,7 +53,8 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
 
   /** A sentence for the operator while the folder is not in use as it stands. */
   get problem(): string | undefined {
-    if (this.#refusal === undefined) return this.#saveFailure
+    if (this.#refusal === undefined || performance.now() - this.#refusedSinceMs < REPORT_AFTER_MS)
+      return this.#saveFailure
     return `this member keeps its present files, and refuses the folder ${this.#path}: ${this.#refusal.reason}`
   }
 
@@ -103,6 +108,7 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
       if ((await stampOf(this.#watched)) !== stamp) return
       // A read error can pass without any change to the files, so they are read again.
       this.#stamp = offered === undefined ? '' : stamp
+      if (this.#refusal === undefined) this.#refusedSinceMs = performance.now()
       this.#refusal = refusal
       if (offered !== undefined && refusal === undefined) await this.#accept(offered)
     }
