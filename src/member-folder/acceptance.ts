@@ -13,7 +13,7 @@ import { compareGenerations, type Generation } from './generation.ts'
 
 /** What anybody may know of a member's folder. */
 export interface FolderIdentity {
-  /** A digest of the cluster token. */
+  /** A digest of the cluster token. Empty if the folder has none. */
   readonly cluster: string
   readonly member: string
   /** Undefined if the files are not all of one generation. */
@@ -46,13 +46,21 @@ export function clusterOf(clusterToken: unknown): string {
   return digestOf(String(clusterToken))
 }
 
+export function areOfDifferentClusters(one: FolderIdentity, other: FolderIdentity): boolean {
+  return one.cluster !== other.cluster && one.cluster !== '' && other.cluster !== ''
+}
+
 /** @throws Error if `musterd.yaml` is not YAML. */
 export function inspectFolder(files: FolderTexts): Folder {
-  const options = optionsIn(files[FolderFile.options] ?? '')
-  const folder = { files, cluster: clusterOf(options['initial-cluster-token']), member: String(options['name']) }
+  const manifest = manifestIn(files)
+  // The options may be cut short, or an operator may have deleted those for the bootstrap.
+  const { name, 'initial-cluster-token': token } = {
+    ...manifest?.options,
+    ...optionsIn(files[FolderFile.options] ?? ''),
+  }
+  const folder = { files, cluster: token === undefined ? '' : clusterOf(token), member: String(name) }
   if (files[FolderFile.manifest] === undefined)
     return { ...folder, generation: generationZero(files[FolderFile.ca], files[FolderFile.peerCa], revokedIn(files)) }
-  const manifest = manifestIn(files)
   if (manifest === undefined) return { ...folder, defect: `${FolderFile.manifest} is damaged` }
   const file = fileAtOdds(files, manifest)
   return file === undefined
@@ -62,7 +70,7 @@ export function inspectFolder(files: FolderTexts): Folder {
 
 export function refusalOf(offered: Folder, kept: Folder, isSigned: PairCheck): FolderRefusal | undefined {
   const refusal = (what: string, isForeign = false): FolderRefusal => ({ isForeign, reason: `${what}. ${COPY_AGAIN}` })
-  if (offered.cluster !== kept.cluster) return refusal('it belongs to another cluster', true)
+  if (areOfDifferentClusters(offered, kept)) return refusal('it belongs to another cluster', true)
   if (offered.generation === undefined) return refusal(`${offered.defect}`)
   const regression = kept.generation && regressionOf(offered.generation, kept.generation)
   if (regression !== undefined) return refusal(regression)

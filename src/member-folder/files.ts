@@ -55,7 +55,7 @@ export interface Manifest {
 const SEALED_FILES = [FolderFile.ca, FolderFile.peerCa, FolderFile.peerRules, FolderFile.rootToken] as const
 const MANIFEST = v.object({ generation: GENERATION, options: RECORD, digests: recordOf(v.string(), v.string()) })
 const REVOKED = v.object({ revoked: recordOf(v.string(), v.string()) })
-const STAMP = /^# Version (\w+) of these options\..*\r?\n/m
+const STAMP = /^# Version (\w+) of these options\..*\r?\n?/m
 const DIGEST_CHARS = 16
 
 /** Ignores white space, so that other line ends make no difference. */
@@ -80,7 +80,11 @@ export function manifestIn(files: FolderTexts): Manifest | undefined {
 
 /** Adds the comment that ties `musterd.yaml` to its manifest. Unlike a digest of the file, it survives an edit. */
 export function stampOptions(text: string, options: OptionValues): string {
-  return `# Version ${digestOf(JSON.stringify(options))} of these options. Keep this line.\n${text.replace(STAMP, '')}`
+  return `# Version ${versionOf(options)} of these options. Keep this line.\n${text.replace(STAMP, '')}`
+}
+
+function versionOf(options: OptionValues): string {
+  return digestOf(JSON.stringify(Object.entries(options).sort()))
 }
 
 export function digestsOf(textOf: (name: string) => string | undefined): Manifest['digests'] {
@@ -90,7 +94,7 @@ export function digestsOf(textOf: (name: string) => string | undefined): Manifes
 /** Returns the name of a file that is not the one which the manifest lists. */
 export function fileAtOdds(files: FolderTexts, { options, digests }: Manifest): string | undefined {
   const [, stamp] = STAMP.exec(files[FolderFile.options] ?? '') ?? []
-  if (stamp !== digestOf(JSON.stringify(options))) return FolderFile.options
+  if (stamp !== versionOf(options)) return FolderFile.options
   return SEALED_FILES.find((name) => digestOf(files[name]) !== digests[name])
 }
 

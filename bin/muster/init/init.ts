@@ -33,7 +33,7 @@ interface InitFlags {
 
 const HELP = `
 Each member gets TLS on both ports, authentication from the first request, no rights for guests, and protection against
-mass expiry. The folder "admin" gets the keys of the CAs and root's token: keep it secret, and keep a copy.
+mass expiry. The folder "admin" gets the keys of the CAs and root's token: keep it secret, and keep a current copy.
 
 Without arguments, it updates all folders to match admin/cluster.yaml, and says what to copy where. It first asks
 the members, and refuses to work from an old copy of the admin folder. See docs/init.md.

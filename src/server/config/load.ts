@@ -5,7 +5,7 @@
  * config file that was named. For a member's folder, it also compares that with the copy in the data directory.
  */
 
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { FolderFile, MEMBER_FOLDER_KEY } from '../../member-folder/files.ts'
 import { messageOf } from '../../platform/coded-error.ts'
@@ -98,6 +98,9 @@ function addFile(settings: Map<string, OptionSetting>, readFile: ReadFile): read
       addFolder(settings, accepted.settings, dirname(path))
       return accepted.warnings
     }
+    // An interrupted copy can leave an empty file, with which the member would start as a new cluster without TLS.
+    if (path !== file.text && existsSync(join(file.text, FolderFile.manifest)))
+      throw new LoadError(1, `${path} is incomplete: copy the member's folder again`)
     for (const [flag, setting] of settings) throwIfSecurityIgnored(flag, setting, parsed.settings.get(flag), path)
     const ignoredSources = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
     settings.clear()

@@ -8,7 +8,7 @@
 import type { MemberJson } from '../../api.ts'
 import type { IdentityRecord } from '../../disk/identity-file.ts'
 import { isUnusedState } from '../../disk/unused-data.ts'
-import { clusterOf } from '../../member-folder/acceptance.ts'
+import { areOfDifferentClusters, clusterOf } from '../../member-folder/acceptance.ts'
 import { sameUrls } from '../../replica/admission/types.ts'
 import type { LogMetadata, StoredMemberState } from '../../replica/disk.ts'
 import { clusterId, initialIdentity } from '../../replica/start/bootstrap.ts'
@@ -91,7 +91,10 @@ async function isOfAnotherInit(
   const kept = readKeptFolder(config.dataDir)
   const { offered } = examineFolder(folder, undefined)
   if (kept?.dataClusterId === raft.identity.clusterId)
-    return kept.cluster !== (offered?.cluster ?? clusterOf(config.initialClusterToken))
+    return areOfDifferentClusters(
+      kept,
+      offered ?? { cluster: clusterOf(config.initialClusterToken), member: config.name },
+    )
   // The data are from an older release, and name no folder. With a folder of that time they keep starting, and so do data that were restored without a folder.
   if (!isFirstStart || offered?.generation?.number === 0 || metadata.isRestored || metadata.roster?.isForced)
     return false

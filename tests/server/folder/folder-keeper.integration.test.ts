@@ -131,3 +131,15 @@ test('a folder that Windows has saved is the same generation', async () => {
     refusal: undefined,
   })
 })
+
+test('options that a copy has cut short are named as the cause, and start no member', async () => {
+  const { path, create, edit } = await machine()
+  await create('cluster')
+  const { offered: whole } = examineFolder(path('cluster/a'), undefined)
+  edit('cluster/a/musterd.yaml', /.*/s, '')
+  expect(examineFolder(path('cluster/a'), whole).refusal).toEqual({
+    isForeign: false,
+    reason: expect.stringMatching(/^musterd.yaml is not/),
+  })
+  expect(loadConfig(['--config-file', path('cluster/a')], {}).exit.stderr).toContain('musterd.yaml is incomplete')
+})
