@@ -9,6 +9,7 @@ import { loadTlsFiles } from '../client/transport/credentials.ts'
 import { errorOf } from '../client/transport/failures.ts'
 import { NodeHttpTransport } from '../client/transport/node-http-transport.ts'
 import { isUnknownCa } from '../client/transport/tls-failures.ts'
+import { inspectFolder } from '../member-folder/acceptance.ts'
 import { GENERATION } from '../member-folder/generation.ts'
 import { messageOf } from '../platform/coded-error.ts'
 import { recordOf, tryParseJson } from '../platform/schema.ts'
@@ -25,7 +26,7 @@ const IDENTITY = v.object({
 const CONTENTS = v.object({ files: recordOf(v.string(), v.string()), hosts: v.array(v.string()) })
 
 export async function readCluster(client: ClusterClient, options: ClientOptions): Promise<ClusterState> {
-  const asked = new Map(options.endpoints.map((url) => [url, askMember(client, options, url)]))
+  const asked = new Map(client.endpoints.map((url) => [url, askMember(client, options, url)]))
   let whyNoMembers = ''
   const members = await listMembers(client).catch((error: unknown) => {
     whyNoMembers = messageOf(error)
@@ -36,9 +37,16 @@ export async function readCluster(client: ClusterClient, options: ClientOptions)
     members?.flatMap(({ name, clientURLs }) => clientURLs.map((url) => [url.replace('http:', 'https:'), name])),
   )
   for (const url of names.keys()) if (!asked.has(url)) asked.set(url, askMember(client, options, url))
-  const answers = (await Promise.all(asked.values())).flatMap((answer) =>
-    answer === undefined ? [] : { ...answer, name: answer.identity?.member ?? names.get(answer.url) },
-  )
+  const answers = (await Promise.all(asked.values())).flatMap((answer) => {
+    if (answer === undefined) return []
+    const name = names.get(answer.url)
+    // Behind a load balancer, the metrics may be those of another member.
+    return {
+      ...answer,
+      name: answer.identity?.member ?? name,
+      loadedCas: name === undefined ? undefined : answer.loadedCas,
+    }
+  })
   return { members, whyNoMembers, answers, clientCa: loadTlsFiles(options.tls ?? {}).ca }
 }
 
@@ -70,8 +78,17 @@ async function askMember(
           sha256: labels['sha256'] ?? '',
           isInUse: value === 1,
         }))
-  if (identity !== undefined)
-    return { url, identity, loadedCas, contents: tryParseJson(CONTENTS, await textOf('/muster/v1/folder')) }
+  if (identity !== undefined) {
+    const contents = tryParseJson(CONTENTS, await textOf('/muster/v1/folder'))
+    // The files are verified, and the first answer is not.
+    const { cluster, member, generation: accepted } = contents === undefined ? identity : inspectFolder(contents.files)
+    return {
+      url,
+      identity: { cluster, member, generation: accepted, isRefusing: identity.isRefusing },
+      loadedCas,
+      contents,
+    }
+  }
   // Status 503 comes from a member that is starting, which tells nothing yet.
   const isStranger =
     generation.status === 404 &&

@@ -14,7 +14,7 @@ export interface Generation {
   readonly id: string
   /** Their ids, newest first. */
   readonly ancestors: readonly string[]
-  /** Wall time, and later than that of every ancestor. */
+  /** Wall time, and later than that of its parents. */
   readonly createdMs: number
   /** When `muster init --force` made this generation or an ancestor, or 0. It replaces all generations that are older than that. */
   readonly forcedMs: number

@@ -5,7 +5,7 @@
  * options and revocations. The keys of its CAs are gone, so the new folder begins to replace the CAs, as `--replace-ca trust` does.
  */
 import type { MemberJson } from '../../api.ts'
-import { FolderFile, type OptionValues, optionsIn } from '../../member-folder/files.ts'
+import { FolderFile, manifestIn, type OptionValues, optionsIn } from '../../member-folder/files.ts'
 import { parseEndpoint } from '../../server/config/urls.ts'
 import { AdminFolder } from './admin-folder.ts'
 import { nextCaFiles, writeFreshCas } from './certificates.ts'
@@ -72,7 +72,7 @@ function recoverAdminFolder(
   newest: MemberAnswer,
 ): AdminFolder {
   const files = newest.contents?.files ?? {}
-  const options = optionsIn(files[FolderFile.options] ?? '')
+  const options = { ...manifestIn(files)?.options, ...optionsIn(files[FolderFile.options] ?? '') }
   const admin = AdminFolder.create(inputs, draft, specs, [])
   const generation = newest.identity?.generation
   admin.updateRecord({

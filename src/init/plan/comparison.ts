@@ -16,7 +16,8 @@ export function ownAnswers({ inputs, record, description }: AdminFolder): readon
 }
 
 export function answerOf(admin: AdminFolder, name: string): MemberAnswer | undefined {
-  return ownAnswers(admin).find((answer) => answer.name === name)
+  const answers = ownAnswers(admin).filter((answer) => answer.name === name)
+  return answers.find(({ contents }) => contents !== undefined) ?? answers[0]
 }
 
 /** @throws RangeError if a member has a generation that the admin folder lacks, unless the request is forced. */
@@ -59,10 +60,14 @@ export function keepRevocations(admin: AdminFolder): void {
   admin.updateRecord({ revoked: Object.fromEntries(all) })
 }
 
-/** Records a generation that follows that of the admin folder and those of all members that answered. */
+/** Records a generation that follows that of the admin folder. A forced one also follows those of the members that answered. */
 export function beginGeneration(admin: AdminFolder): Generation {
   const { fresh, request } = admin.inputs
-  const parents = [admin.record.generation, ...ownAnswers(admin).map(({ identity }) => identity?.generation)]
+  // An answer may be forged, so its times must not decide which generation wins later.
+  const replaced = (request.force === true ? ownAnswers(admin) : []).map(
+    ({ identity }) => identity?.generation && { ...identity.generation, createdMs: 0, forcedMs: 0 },
+  )
+  const parents = [admin.record.generation, ...replaced]
   const generation = nextGeneration(
     parents.filter((parent) => parent !== undefined),
     { id: fresh.generationId, nowMs: fresh.nowMs, isForced: request.force === true },

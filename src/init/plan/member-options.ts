@@ -68,7 +68,17 @@ export function updateOptionsFile(
   if (problem !== undefined) throw new RangeError(`the options of ${spec.name} cannot be used: ${problem}`)
   const path = join(admin.memberFolder(spec), FolderFile.options)
   const lastWritten = lastWrittenOptions(admin, spec)
-  let text = draft.text(path) || currentTextOnMachine(admin, spec) || formatOptions(wanted)
+  const found = draft.text(path) || currentTextOnMachine(admin, spec)
+  if (
+    !found &&
+    admin.record.isFounded === true &&
+    draft.namesIn(admin.path) &&
+    admin.record.seats.some(({ name }) => name === spec.name)
+  )
+    draft.notices.add(
+      `${path} is made anew. Before you copy it, add the options that were edited on the machine of ${spec.name}`,
+    )
+  let text = found || formatOptions(wanted)
   const options = { ...withErrorContext(path, () => optionsIn(text)) }
   const set = (flag: string, value: unknown): void => {
     text = withErrorContext(path, () => setYamlValue(text, [flag], value))
@@ -98,16 +108,20 @@ function currentTextOnMachine(admin: AdminFolder, { name }: MemberSpec): string 
   return identity?.generation?.id === admin.record.generation?.id ? contents?.files[FolderFile.options] : undefined
 }
 
-/** The options that have changed on the machine since the member got its folder, and have not changed in `local`. */
+/** The options that have changed on the machine since the member got its folder. If one has changed in `local` too, that value wins. */
 function editsOnMachine(admin: AdminFolder, { name }: MemberSpec, local: OptionValues): readonly [string, unknown][] {
   const files = answerOf(admin, name)?.contents?.files
   const received = files && (manifestIn(files)?.options ?? admin.record.optionsOfGenerationZero?.[name])
   if (files === undefined || received === undefined) return []
-  const isAsReceived = (flag: string, value: unknown): boolean =>
-    JSON.stringify(value) === JSON.stringify(received[flag])
-  return Object.entries(optionsIn(files[FolderFile.options] ?? '')).filter(
-    ([flag, value]) => !BOOTSTRAP_OPTIONS.test(flag) && !isAsReceived(flag, value) && isAsReceived(flag, local[flag]),
-  )
+  const isSame = (one: unknown, other: unknown): boolean => JSON.stringify(one) === JSON.stringify(other)
+  return Object.entries(optionsIn(files[FolderFile.options] ?? '')).filter(([flag, value]) => {
+    if (BOOTSTRAP_OPTIONS.test(flag) || isSame(value, received[flag]) || isSame(value, local[flag])) return false
+    if (isSame(local[flag], received[flag])) return true
+    admin.draft.notices.add(
+      `${flag} was edited on the machine of ${name} and here. Copying the folder replaces the machine's value`,
+    )
+    return false
+  })
 }
 
 function lastWrittenOptions({ record }: AdminFolder, { name }: MemberSpec): MusterdOptions {

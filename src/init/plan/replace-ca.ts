@@ -86,7 +86,9 @@ function install(admin: AdminFolder, name: CaName, part: 'cert' | 'key', pem: st
 
 function requireMembersLoadedCas(admin: AdminFolder, next: readonly Authority[], step: CaStep): void {
   for (const spec of admin.record.seats) {
-    const loaded = admin.inputs.cluster.answers.find(({ name }) => name === spec.name)?.loadedCas
+    const loaded = admin.inputs.cluster.answers.find(
+      ({ name, loadedCas }) => name === spec.name && loadedCas,
+    )?.loadedCas
     const hasLoaded = ({ name, sha256 }: Authority): boolean =>
       loaded?.some((ca) => ca.name === name && ca.sha256 === sha256 && (step === 'sign' || ca.isInUse)) === true
     if (next.every(hasLoaded)) continue

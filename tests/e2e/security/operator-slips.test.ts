@@ -69,6 +69,8 @@ test('copies that 1.3.0 wrote are told apart, and options that were edited on a 
   await startAll()
   expect(await refusal('muster init --dir older --renew')).toContain('has diverged')
   expect(await run('muster init 2>&1')).toContain('max-watchers was edited on the machine of a')
+  await run('sed -i s/77$/88/ etc-a/musterd.yaml')
+  expect(await run('muster init 2>&1')).toContain('max-watchers was edited on the machine of a and here')
   await copy()
   expect(read('etc-a/musterd.yaml')).toMatch(/hold-mass-expiry: "?false.*max-watchers: "?77/s)
   expect(await run('muster init')).toBe('All folders agree with the description.\n')
