@@ -211,7 +211,8 @@ cluster_lives_its_story() {
 debian_package_goes() {
   chroot "$root" dpkg --remove musterd && [ ! -e "$root/usr/lib/musterd" ] && [ -d "$root/var/lib/musterd/db" ] &&
     grep --quiet MUSTER_NAME=renamed "$root/etc/default/musterd" || return 1
-  chroot "$root" dpkg --purge musterd && ! chroot "$root" getent passwd musterd || return 1
+  chroot "$root" sh -ec 'install -D --owner=musterd /dev/null /etc/musterd/peer.pem; install --owner=musterd /dev/null /srv/own-key.pem' &&
+    chroot "$root" dpkg --purge musterd && [ "$(chroot "$root" stat --format %U /srv/own-key.pem)" = musterd ] || return 1
   [ -z "$(find "$root" -xdev -name '*musterd*' -not -path "$root/proc/*" -not -path "$root$TMPDIR/*" -not -name musterd.deb)" ]
 }
 
@@ -239,4 +240,4 @@ check 'the archive is accepted there, without Node.js' archive_works
 check 'the Debian package installs and serves' debian_package_serves
 check 'three machines with systemd live through docs/init.md' cluster_lives_its_story
 check 'the Debian package is accepted' accepted_in_debian musterd:musterd /usr/bin
-check 'its removal keeps data and settings, and a purge leaves nothing' debian_package_goes
+check 'its removal keeps data and settings, and a purge leaves only its users' debian_package_goes

@@ -79,7 +79,7 @@ all_is_well() {
 is_reported() { if muster status; then echo 'the status hides a member that is down' && return 1; fi; }
 
 # Without data and settings, and with the package's lone member running.
-new_machine() { on "$1" 'dpkg --purge musterd && rm -rf /etc/musterd && dpkg --install /root/new.deb && muster healthcheck'; }
+new_machine() { on "$1" 'dpkg --purge musterd && dpkg --install /root/new.deb && muster healthcheck'; }
 
 lose_data() { on "$1" 'systemctl stop musterd && find /var/lib/musterd -mindepth 1 -delete'; }
 
@@ -189,3 +189,5 @@ done
 doing='removing the package'
 on a 'systemctl stop musterd && [ "$(systemctl show --value --property Result musterd)" = success ]'
 on b 'dpkg --remove musterd && ! systemctl is-active musterd && [ -d /var/lib/musterd/db ]'
+on b 'test -s /etc/musterd/peer.pem && dpkg --purge musterd && test ! -e /etc/musterd && test ! -e /var/lib/musterd'
+on b 'test -s /etc/muster/discovery.json && orphans=$(find / -xdev -nouser -o -nogroup) && echo "$orphans" && test -z "$orphans"'
