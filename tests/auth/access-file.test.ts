@@ -22,6 +22,33 @@ test('accepts services as a list or as a map with extra roles, in YAML or JSON',
 })
 
 test.for([
+  'services:\n  - shop: {roles: [pay]}\n  - billing',
+  'services:\n  - shop:\n      roles: [pay]\n  - billing:',
+  'services: [shop: {roles: [pay]}, billing]',
+  '{"services": [{"shop": {"roles": ["pay"]}}, "billing"]}',
+])('an entry of the list of services may have roles: %j', (text) => {
+  expect(parseAccessFile(text).users).toEqual([
+    { user: 'shop', roles: ['service:shop', 'pay'] },
+    { user: 'billing', roles: ['service:billing'] },
+  ])
+})
+
+test.for([
+  'services: shop',
+  'services: {shop: [pay]}',
+  'services: [shop: pay]',
+  'services: [[shop]]',
+  'services:\n  - shop:\n    roles: [pay]',
+  'services: [{name: shop, roles: [pay]}]',
+])('the refusal of %j shows a form that works', (text) => {
+  const form = '[billing, shop: {roles: [payments]}]'
+  expect(() => parseAccessFile(text)).toThrow(form)
+  expect(parseAccessFile(`services: ${form}`).users).toHaveLength(2)
+})
+
+test.for([
+  ['services: [shop: {token: hunter2}]', 'shop: an access file holds no secrets'],
+  ['services: [shop, shop: {roles: [pay]}]', 'the user or service "shop" is there twice'],
   ['# nothing\n', 'it is empty'],
   ['user: {}', 'unknown field "user"; expected services, roles, users'],
   ['users: {ann: {password: hunter2}}', 'users.ann: an access file holds no secrets'],

@@ -44,14 +44,31 @@ function withoutSecrets<T>(schema: v.GenericSchema<unknown, T>) {
   return v.pipe(v.unknown(), NO_SECRETS, schema)
 }
 
-const SERVICE_NAMES = v.pipe(
-  STRING_LIST,
-  v.transform((names) => names.map((name) => [name, { roles: [] }] as const)),
+const SERVICE_FORM = 'expected services as in [billing, shop: {roles: [payments]}]'
+
+/** Adds an example to the refusal of anything but a mapping. */
+function inServiceForm<T>(schema: v.GenericSchema<unknown, T>) {
+  const isMapping = v.check((value: unknown) => value === null || value instanceof Map, SERVICE_FORM)
+  return v.pipe(v.unknown(), isMapping, schema)
+}
+
+const SERVICE_MAP = inServiceForm(nameMap(withoutSecrets(inServiceForm(objectOf({ roles: STRING_LIST })))))
+/** An entry is a name, or a name with its roles. */
+const SERVICE_LIST = v.pipe(
+  v.array(
+    v.pipe(
+      v.unknown(),
+      v.transform((entry): unknown => (typeof entry === 'string' ? new Map([[entry, null]]) : entry)),
+      // With more, a field that lacks its indentation would become a service.
+      v.check((entry) => entry instanceof Map && entry.size === 1, SERVICE_FORM),
+      SERVICE_MAP,
+    ),
+  ),
+  v.transform((entries) => entries.flatMap((entry) => [...entry])),
 )
-const SERVICES = nameMap(withoutSecrets(objectOf({ roles: STRING_LIST })))
 const ACCESS_FILE_SCHEMA = objectOf({
   services: v.optional(
-    v.lazy((services) => (Array.isArray(services) ? SERVICE_NAMES : SERVICES)),
+    v.lazy((services) => (Array.isArray(services) ? SERVICE_LIST : SERVICE_MAP)),
     [],
   ),
   roles: nameMap(withoutSecrets(objectOf({ read: PATTERNS, write: PATTERNS, readwrite: PATTERNS }))),
