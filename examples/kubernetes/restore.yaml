@@ -10,7 +10,7 @@ spec:
         - name: restore
           image: muster:1.3.0
           command:
-            [sh, -ec, 'test -e /data/muster || muster snapshot restore "$(ls /backups/muster/*.snap | tail -n 1)"']
+            [sh, -ec, 'test -e /data/muster/db || muster snapshot restore "$(ls /backups/muster/*.snap | tail -n 1)"']
           # As the member has them.
           env:
             - name: MUSTER_NAME

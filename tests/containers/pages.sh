@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# Runs the commands of the README and of docs/containers.md as they stand there. For run.sh, which has the daemon and $work.
+# Runs the commands of the README and of the manual as they stand there. For run.sh, which has the daemon and $work.
 
 # Debian has Compose as a program of its own, and `muster` is not installed.
 mkdir "$work/bin"
@@ -20,7 +20,8 @@ as_reader() { [ -n "$1" ] && PATH=$work/bin:$PATH beside_docker timeout 300 bash
 # blocks KIND START: the code blocks of this kind on standard input that begin with this text.
 blocks() { awk -v RS='\n```' -v kind="$1" -v start="$2" 'index($0, kind "\n" start) == 1 { print substr($0, length(kind) + 2) }'; }
 
-follow_page() { as_reader "$(blocks text "$1" <docs/containers.md)"; }
+# follow_page PAGE START
+follow_page() { as_reader "$(blocks text "$2" <"docs/$1")"; }
 
 three_member_section() { sed -n '/^## Run three members/,/^## /p' README.md; }
 

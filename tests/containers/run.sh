@@ -241,13 +241,13 @@ data_outlives_containers() {
 }
 
 backup_is_saved() {
-  put "$(url_of m1)" saved yes && follow_page 'docker compose run --rm backup' && until_true all_healthy &&
+  put "$(url_of m1)" saved yes && follow_page containers.md 'docker compose run --rm backup' && until_true all_healthy &&
     until_true is_healthy "$(compose --profile backup ps --quiet backup)"
 }
 
 # Into new volumes: what came after the snapshot is gone, and the users of the page's commands have a cluster that serves.
 backup_is_restored() {
-  put "$(url_of m1)" late yes && follow_page 'docker compose --profile backup down' && until_true all_healthy &&
+  put "$(url_of m1)" late yes && follow_page backup.md with_newest && until_true all_healthy &&
     holds "$(url_of m2)" saved yes && holds "$(url_of m3)" without-m1 two && lacks "$(url_of m3)" late && put "$(url_of m1)" after yes
 }
 
@@ -351,7 +351,7 @@ check 'a member that was cut off the network catches up' cut_off_and_back
 check 'data outlives the containers' data_outlives_containers
 check 'a member of three stops in order' third_stops_in_order
 check 'a backup is saved as docs/containers.md says' backup_is_saved
-check 'it comes back into new volumes as docs/containers.md says' backup_is_restored
+check 'it comes back into new volumes as docs/backup.md says' backup_is_restored
 check 'dig finds its services at every member' services_have_names
 check 'all of that keeps the benchmark' benchmark_holds 4
 compose --profile backup down --volumes --timeout 5 >/dev/null 2>&1

@@ -12,7 +12,8 @@ import { scratchDir, startChild } from '../../support/scratch.ts'
 
 test('the commands in backup.md save snapshots and recover a deleted directory and a lost cluster', async () => {
   const blocks = commandBlocks('docs/backup.md')
-  const [save, hourly = '', piped = '', deleted = '', restore = '', begin = '', prove = '', ...more] = blocks.map(
+  // tests/containers/story.sh runs the restore with folders.
+  const [save, hourly = '', piped = '', deleted = '', , restore = '', prove = '', ...more] = blocks.map(
     ({ commands }) => commands,
   )
   expect(more, 'run the new block here').toEqual([])
@@ -68,16 +69,12 @@ test('the commands in backup.md save snapshots and recover a deleted directory a
   await cluster.end()
   const places = new Places()
   const members: Child[] = []
-  const own = (text: string, at: number): string => {
-    const [words = '', list] = text.split('--initial-cluster ')
-    const mine = words
-      .replaceAll('m1', `m${at}`)
-      .replaceAll('10.0.0.1', `10.0.0.${at}`)
+  const own = (at: number): string =>
+    restore
+      .replaceAll('--name m1', `--name m${at}`)
+      .replaceAll(/(?<=-urls http:\/\/)10\.0\.0\.1/g, `10.0.0.${at}`)
       .replaceAll('/var/lib/musterd', join(folder, `data${at}`))
-    return list === undefined ? mine : `${mine}--initial-cluster ${list}`
-  }
-  for (const at of [1, 2, 3]) await run(await places.map(own(restore, at)))
-  for (const at of [1, 2, 3]) members.push(start(await places.map(own(begin, at))))
+  for (const at of [1, 2, 3]) members.push(start(await places.map(own(at))))
   for (const member of members) await member.untilOutput(/^musterd is ready: /m)
   endpoints = await places.map('http://10.0.0.3:2379')
   const digests = (await run(prove)).match(/^digest .*$/gm) ?? []

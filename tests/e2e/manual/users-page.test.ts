@@ -92,9 +92,9 @@ test('the documented CA and token rotation invalidates the credentials in an old
     return [(await attempt(asRoot)).code === 0, (await attempt(asMember)).code === 0]
   }
   // The member runs from the folder that the tool writes, so there is nothing to copy.
-  const follow = (word) => {
+  const follow = async (word) => {
     const blocks = commandBlocks('docs/init.md').filter(({ commands }) => commands.includes(word))
-    return run(['copy_folders() { :; }', ...blocks.map(({ commands }) => commands)].join('\n'))
+    for (const { commands } of blocks) await run(`copy_folders() { :; }\n${commands}`)
   }
   expect(await opens('old')).toEqual([true, true])
 
