@@ -13,6 +13,8 @@ mount -t tmpfs -o mode=755 tmpfs "$work"
 clone=$work/clone root=$work/debian
 mkdir --mode 1777 "$work/tmp"
 export TMPDIR=$work/tmp XDG_CACHE_HOME=$work/cache
+# shellcheck source=tests/containers/last-release.sh
+. "$tests/last-release.sh"
 # shellcheck source=tests/containers/checks.sh
 . "$tests/checks.sh"
 trap end_checks EXIT
@@ -25,7 +27,6 @@ declare -A MACHINES=(
   [npm12]="node-linux-$arch@22.24.0 npm@12.2.3"
   [others]="node-linux-$arch@26.10.0 pnpm@12.31.0 @yarnpkg/cli-dist@4.19.0"
 )
-LAST_RELEASE=820ee64
 AS_NOBODY=(setpriv --reuid nobody --regid nogroup --clear-groups)
 
 # on MACHINE COMMAND…: runs it in an empty project, with that machine's programs and no global package.
@@ -201,7 +202,7 @@ cluster_lives_its_story() {
   # shellcheck disable=SC2206
   local packages=("$clone"/release/$name)
   if is_full; then
-    git clone --quiet "$repository" "$old" && (cd "$old" && git checkout --quiet $LAST_RELEASE && npm run dist -- --arch "$arch") || return 1
+    git clone --quiet "$repository" "$old" && (cd "$old" && git checkout --quiet "$LAST_RELEASE" && npm run dist -- --arch "$arch") || return 1
     # shellcheck disable=SC2206
     packages+=("$old"/release/$name)
   fi

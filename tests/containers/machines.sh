@@ -21,6 +21,7 @@ on() { nsenter --all --target "${inits[$1]}" env --ignore-environment PATH=/usr/
 # For the manual's commands.
 ssh() {
   local name
+  [ "$1" != -t ] || shift
   for name in "${!addresses[@]}"; do
     if [ "root@${addresses[$name]}" = "$1" ]; then on "$name" "${@:2}"; return; fi
   done

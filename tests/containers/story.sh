@@ -1,27 +1,31 @@
 #!/usr/bin/env bash
-# story.sh PACKAGE [PACKAGE_OF_LAST_RELEASE]: three machines with a real systemd live through the commands of docs/init.md.
+# story.sh PACKAGE [PACKAGE_OF_LAST_RELEASE]: three machines with a real systemd live through the commands of docs/init.md and docs/backup.md.
 #
-# The gate plays the first day, a service, the other units and a restore. With TEST_SIZE=full all steps follow, twice, in an order that TEST_SEED decides.
-# Needs root, debootstrap, systemd-nspawn, nginx and Traefik. Leaves nothing behind.
+# The gate plays the first day, a service, the other units, an operator's slips and a restore. TEST_SIZE=full needs both packages.
+# It adds an upgrade, and then plays all steps twice, in an order that TEST_SEED decides.
+# Needs root, debootstrap, systemd-nspawn, nginx, Traefik, npm and the repository's history. Leaves nothing behind.
 set -uo pipefail
 tests=$(dirname "$(readlink -f "$0")")
 if [ -z "${STORY_FOLDER:-}" ]; then
   STORY_FOLDER=$(mktemp -d /tmp/muster-story.XXXXXX) && export STORY_FOLDER
-  # Debian is fetched first: the story has no way out of its own network.
+  # Debian and the last release are fetched first: the story has no way out of its own network.
   # shellcheck disable=SC2016
   unshare --mount bash -c 'mount -t tmpfs -o mode=755 tmpfs "$STORY_FOLDER" &&
     debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus bookworm "$STORY_FOLDER/debian" >/dev/null &&
-    exec unshare --net bash "$@"' story "$0" "$@"
+    . "$0/last-release.sh" && fetch_last_release "$STORY_FOLDER/last-release" &&
+    exec unshare --net bash "$@"' "$tests" "$0" "$@"
   status=$?
   rmdir "$STORY_FOLDER"
   exit $status
 fi
 
-work=$STORY_FOLDER page=$tests/../../docs/init.md
+work=$STORY_FOLDER docs=$tests/../../docs
 # shellcheck source=tests/containers/machines.sh
 . "$tests/machines.sh"
 # shellcheck source=tests/containers/service-step.sh
 . "$tests/service-step.sh"
+# shellcheck source=tests/containers/slip-steps.sh
+. "$tests/slip-steps.sh"
 finish() {
   local status=$? name
   set +e
@@ -36,16 +40,28 @@ trap finish EXIT
 trap 'exit 1' INT TERM
 set -e
 RANDOM=${TEST_SEED:-1}
+RESTORE='With folders of `muster init`'
 names=(a b c) written=0 victim=c revoked=
 
-# manual HEADING: runs the commands under it, with $victim in the place of the page's member c.
-manual() {
-  local commands name
-  commands=$(awk -v heading="$1" '/^#+ / { here = substr($0, index($0, " ") + 1) == heading } /^```/ { inside = $0 == "```sh"; next } here && inside' "$page")
-  [ -n "$commands" ]
-  MEMBERS=$(for name in "${names[@]}"; do echo "$name=${addresses[$name]}"; done)
-  eval "$(sed -E "s/\bc\b/$victim/g; s/10\.0\.0\.3\b/${addresses[$victim]}/g" <<<"$commands")"
+# recipe HEADING [NUMBER]: prints that block under it, with $victim in the place of the page's member c.
+recipe() {
+  awk -v heading="$1" -v number="${2:-1}" '
+    /^#+ / { here = substr($0, index($0, " ") + 1) == heading }
+    /^```/ { inside = here && $0 == "```sh" && ++count == number; next }
+    inside' "$docs/init.md" "$docs/backup.md" | sed -E "s/\bc\b/$victim/g; s/10\.0\.0\.3\b/${addresses[$victim]}/g; s/10\.0\.0\.1\b/${addresses[a]}/g"
 }
+
+# paste_in COMMANDS: as into the reader's shell, which has neither `set -e` nor pipefail.
+paste_in() {
+  local - name
+  [ -n "$1" ] || { echo 'the manual has no such recipe' && exit 1; }
+  MEMBERS=$(for name in "${names[@]}"; do echo "$name=${addresses[$name]}"; done)
+  set +e +o pipefail
+  eval "$1"
+}
+
+# manual HEADING [NUMBER]
+manual() { paste_in "$(recipe "$@")"; }
 
 # answer NAME PATH [CURL_OPTION…]: the status.
 answer() { curl --silent --noproxy '*' --max-time 20 --output /dev/null --write-out '%{http_code}' --cacert muster-cluster/admin/ca.pem "https://${addresses[$1]}:2379$2" "${@:3}"; }
@@ -79,20 +95,43 @@ all_is_well() {
 is_reported() { if muster status; then echo 'the status hides a member that is down' && return 1; fi; }
 
 # Without data and settings, and with the package's lone member running.
-new_machine() { on "$1" 'dpkg --purge musterd && dpkg --install /root/new.deb && muster healthcheck'; }
+new_machine() { on "$1" "dpkg --purge musterd && dpkg --install /root/${package:-new}.deb && muster healthcheck"; }
+
+new_machines() {
+  local name installing=()
+  for name in a b c; do new_machine $name & installing+=($!); done
+  for name in "${installing[@]}"; do wait "$name"; done
+}
 
 lose_data() { on "$1" 'systemctl stop musterd && find /var/lib/musterd -mindepth 1 -delete'; }
 
 refuses_to_start() { on "$1" '! systemctl start musterd && systemctl stop musterd'; }
 
-step_first_day() {
-  for name in a b c; do new_machine $name; done
+first_day() {
+  local victim=c
   manual 'With the Debian package'
-  manual 'The first day'
+  "$@" manual 'The first day'
+  # With the folder as it was first written.
+  eventually on a test -s /etc/musterd/founded
   eventually muster status
   muster service add shop --out muster-cluster/admin/shop.json
-  # With the folder as it was first written.
-  on a test -s /etc/musterd/founded
+}
+
+step_first_day() {
+  new_machines
+  first_day
+}
+
+with_last_release() { PATH=$work/last-release/path:$PATH "$@"; }
+
+# The story begins again, with folders from the last release. At full size the members are of that release too.
+step_older_first_day() {
+  rm -r muster-cluster
+  written=0
+  if [ "${TEST_SIZE:-}" = full ]; then package=old new_machines; else new_machines; fi
+  first_day with_last_release
+  test ! -e muster-cluster/a/generation.json
+  cp -a muster-cluster old-copy-of-last-release
 }
 
 step_rotate() {
@@ -104,14 +143,19 @@ step_rotate() {
   expect "the service's file" "$(stat --format '%U %G %a' muster-cluster/admin/shop.json)" 'nobody nogroup 640'
 }
 
-# One machine is new, the others have lost their data, and root's token is newer than the backup.
+# One machine is new, one has lost its data, one has kept them, and root's token is newer than the backup.
 step_restore() {
+  local name others
   muster snapshot save backup.snap
   revoked=$(grep -o 'muster_[0-9a-f]*' "$MUSTER_CONNECTION")
   manual "Replace root's token"
-  for name in a b c; do lose_data $name; cp backup.snap "$work/$name/root/"; done
-  for name in a b c; do if [ $name = $victim ]; then new_machine $name; else refuses_to_start $name; fi; done
-  manual 'Restore a backup' >restored.txt
+  for name in a b c; do on $name systemctl stop musterd; cp backup.snap "$work/$name/root/"; done
+  read -ra others <<<"${names[*]/$victim/}"
+  new_machine $victim
+  lose_data "${others[0]}"
+  refuses_to_start "${others[0]}"
+  manual "$RESTORE" >restored.txt
+  on "${others[1]}" 'ls -d /var/lib/musterd/.old-*/db && rm -r /var/lib/musterd/.old-*'
   grep "$old  root" restored.txt
   eventually muster status
   muster token revoke "$old"
@@ -140,7 +184,10 @@ step_move() {
   manual 'Move a member'
 }
 
-step_replace_cas() { manual 'Replace the CAs'; }
+step_replace_cas() {
+  manual 'Replace the CAs'
+  manual 'Replace the CAs' 2
+}
 
 step_lose_disk() {
   lose_data $victim
@@ -150,11 +197,20 @@ step_lose_disk() {
   manual 'A member has lost its disk'
 }
 
-# The package restarts its service. Back to the last release first, which has to run from today's folders.
+# The package restarts its service.
+install_everywhere() { for name in a b c; do on $name "dpkg --force-confold --install /root/$1.deb && systemctl is-active musterd"; done; }
+
+# It follows step_older_first_day, because fenced writes end the way back. The last release has to run from today's folders.
 step_upgrade() {
-  for name in a b c; do on $name 'dpkg --force-confold --install /root/old.deb && systemctl is-active musterd'; done
+  on a 'echo MUSTER_ALLOW_DOWNGRADE=true >>/etc/default/musterd'
+  install_everywhere new
   all_is_well
-  for name in a b c; do on $name 'dpkg --force-confold --install /root/new.deb && systemctl is-active musterd'; done
+  manual 'Renew the certificates'
+  install_everywhere old
+  all_is_well
+  on a sed -i /ALLOW_DOWNGRADE/d /etc/default/musterd
+  install_everywhere new
+  eventually on a 'journalctl --unit musterd | grep "the features of release .* are enabled" | grep -v "release 1\."'
 }
 
 play() {
@@ -168,6 +224,9 @@ play() {
 cp "$1" "$work/debian/root/new.deb"
 [ $# = 1 ] || cp "$2" "$work/debian/root/old.deb"
 dpkg-deb --extract "$1" "$work/tool"
+mkdir "$work/last-release/path"
+printf '#!/bin/sh\nexec %s %s "$@"\n' "$work/tool/usr/lib/musterd/lib/node" "$work/last-release/bin/muster.ts" >"$work/last-release/path/muster"
+chmod +x "$work/last-release/path/muster"
 export PATH=$work/tool/usr/bin:$PATH XDG_CACHE_HOME=$work/cache
 cd "$work"
 make_network
@@ -176,10 +235,11 @@ boot b 10.0.0.2
 boot c 10.0.0.3
 
 play first_day
-play service
-play units
-steps=(restore)
-[ "${TEST_SIZE:-}" != full ] || steps=({restore,rotate,shrink_and_grow,move,replace_cas,lose_disk,upgrade}{,})
+play older_first_day
+[ "${TEST_SIZE:-}" != full ] || play upgrade
+for step in service units failed_restore old_copy lost_folder restore; do play $step; done
+steps=()
+[ "${TEST_SIZE:-}" != full ] || steps=({restore,rotate,shrink_and_grow,move,replace_cas,lose_disk,failed_restore,old_copy,lost_folder}{,})
 while [ ${#steps[@]} -gt 0 ]; do
   pick=$((RANDOM % ${#steps[@]}))
   play "${steps[pick]}"
