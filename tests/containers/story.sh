@@ -250,4 +250,6 @@ doing='removing the package'
 on a 'systemctl stop musterd && [ "$(systemctl show --value --property Result musterd)" = success ]'
 on b 'dpkg --remove musterd && ! systemctl is-active musterd && [ -d /var/lib/musterd/db ]'
 on b 'test -s /etc/musterd/peer.pem && dpkg --purge musterd && test ! -e /etc/musterd && test ! -e /var/lib/musterd'
-on b 'test -s /etc/muster/discovery.json && orphans=$(find / -xdev -nouser -o -nogroup) && echo "$orphans" && test -z "$orphans"'
+on b test -s /etc/muster/discovery.json
+# systemd keeps the files of its dynamic users where only root can reach them.
+expect 'files without an owner' "$(on b 'find / -xdev -path /var/lib/private -prune -o \( -nouser -o -nogroup \) -print' 2>&1)" ''
