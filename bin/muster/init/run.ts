@@ -107,7 +107,8 @@ function changeMembers({ members }: ClusterClient, action: ClusterAction): Promi
 }
 
 async function createRootToken(client: ClusterClient): Promise<string> {
-  const add = () => requestJson<{ token: string }>(client, 'POST', 'tokens', { user: 'root', note: 'initial token' })
+  const add = () =>
+    requestJson<{ token: string }>(client, 'POST', 'tokens', { user: 'root', note: 'from muster init --adopt' })
   const { token } = await add().catch(async (error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 404) throw error
     await postAccess(client, { users: [{ user: 'root', roles: ['root'] }], roles: [] })

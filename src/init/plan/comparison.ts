@@ -28,7 +28,12 @@ export function compareWithMembers(admin: AdminFolder): void {
   for (const answer of cluster.answers)
     if (answer.identity !== undefined && !answers.includes(answer))
       admin.draft.notices.add(`the member at ${answer.url} belongs to another cluster, and will refuse these folders`)
-  if (request.force === true) return keepRevocations(admin)
+  if (request.force === true) {
+    admin.draft.notices.add(
+      "these folders replace the members' CAs and options, and all other copies of the admin folder",
+    )
+    return keepRevocations(admin)
+  }
   const stranger = cluster.answers.find(({ isStranger }) => isStranger)
   if (stranger !== undefined)
     throw new RangeError(
