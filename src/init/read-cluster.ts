@@ -17,6 +17,7 @@ import type { ClusterState, MemberAnswer } from './plan/inputs.ts'
 
 /** A member catches up with the leader before it lists tokens, and only root may list them. */
 const ROOT_TOKENS = '/muster/v1/tokens?user=root'
+const GENERATION_PATH = '/muster/v1/folder/generation'
 const IDENTITY = v.object({
   cluster: v.string(),
   member: v.string(),
@@ -26,7 +27,7 @@ const IDENTITY = v.object({
 const CONTENTS = v.object({ files: recordOf(v.string(), v.string()), hosts: v.array(v.string()) })
 
 export async function readCluster(client: ClusterClient, options: ClientOptions): Promise<ClusterState> {
-  const asked = new Map(client.endpoints.map((url) => [url, askMember(client, options, url)]))
+  const asked = new Map(client.endpoints.map((url) => [url, askMember(client, options, url, true)]))
   let whyNoMembers = ''
   const members = await listMembers(client).catch((error: unknown) => {
     whyNoMembers = messageOf(error)
@@ -36,7 +37,7 @@ export async function readCluster(client: ClusterClient, options: ClientOptions)
   const names = new Map(
     members?.flatMap(({ name, clientURLs }) => clientURLs.map((url) => [url.replace('http:', 'https:'), name])),
   )
-  for (const url of names.keys()) if (!asked.has(url)) asked.set(url, askMember(client, options, url))
+  for (const url of names.keys()) if (!asked.has(url)) asked.set(url, askMember(client, options, url, false))
   const answers = (await Promise.all(asked.values())).flatMap((answer) => {
     if (answer === undefined) return []
     const name = names.get(answer.url)
@@ -58,15 +59,16 @@ async function listMembers(client: ClusterClient): Promise<readonly MemberJson[]
   return client.members.list({ endpoint: response.endpoint })
 }
 
-/** Undefined if nothing answers there. */
+/** Undefined if nothing answers there. @param isGiven Otherwise a member advertises the URL, and the client first checks where it leads. */
 async function askMember(
   client: ClusterClient,
   options: ClientOptions,
   url: string,
+  isGiven: boolean,
 ): Promise<Omit<MemberAnswer, 'name'> | undefined> {
   const get = (target: string): Promise<RawAnswer> => client.request('GET', target, { endpoint: url, attemptsMax: 1 })
   const textOf = (target: string): Promise<string | undefined> => get(target).then(okText, () => undefined)
-  const generation = await askForGeneration(options, url).catch(() => undefined)
+  const generation = await (isGiven ? askForGeneration(options, url) : get(GENERATION_PATH)).catch(() => undefined)
   if (generation === undefined) return undefined
   const identity = tryParseJson(IDENTITY, okText(generation))
   const metrics = url.startsWith('https:') ? await textOf('/metrics') : undefined
@@ -110,7 +112,7 @@ async function askForGeneration({ tls = {}, timeoutMs }: ClientOptions, url: str
     { ...options, ...(timeoutMs && { timeoutMs }) },
     (settings) => new NodeHttpTransport(settings),
   )
-  return await client.request('GET', '/muster/v1/folder/generation', { endpoint: url, attemptsMax: 1 })
+  return await client.request('GET', GENERATION_PATH, { endpoint: url, attemptsMax: 1 })
 }
 
 function okText({ status, text }: RawAnswer): string | undefined {

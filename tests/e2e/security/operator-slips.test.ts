@@ -177,6 +177,11 @@ test('--dry-run lists the actions and changes nothing, and a member shows its ke
   ])
   expect([await run(FILES), await run('muster member list | wc -l')]).toEqual([before, '1\n'])
 
+  await run(
+    'muster service add shop --out shop.json; for role in monitor backup; do muster token add $role --role muster:$role --out $role.json; done',
+  )
+  for (const file of ['shop.json', 'monitor.json', 'backup.json'])
+    expect((await connect(file).request('GET', '/muster/v1/folder')).status).toBe(401)
   const [root, guest] = [connect(), connect(undefined, { auth: undefined })]
   const answers = []
   for (const [client, target] of [

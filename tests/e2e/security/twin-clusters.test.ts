@@ -68,7 +68,7 @@ const FAILING = {
   'drain db db-1': /db-1/,
   'expire db db-1': /no such unconfirmed instance/,
   'cluster-health': /another cluster answers/,
-  'init --adopt': /it has TLS already/,
+  'init --adopt': /the members have TLS already/,
 }
 /** It ends with its parent, which a test kills. */
 const FOREVER = [

@@ -67,7 +67,8 @@ test.for([true, false])(
     const routes = (await registeredRoutes()).flatMap(({ method, url }) =>
       [method].flat().map((one) => `${one} ${url}`),
     )
-    const tried = routes.filter((route) => /^(GET|HEAD|PUT|POST|DELETE) /.test(route))
+    // Only a member from muster init has the routes of its folder. operator-slips.test.ts calls them as each role.
+    const tried = routes.filter((route) => /^(GET|HEAD|PUT|POST|DELETE) (?!\/muster\/v1\/folder)/.test(route))
     expect(tried.length).toBeGreaterThan(90)
     // Last, since root succeeds in it.
     const disabling = 'DELETE /v2/auth/enable'

@@ -40,9 +40,13 @@ export function reach(world, connection) {
 /** As `src/init/read-cluster.ts` finds it. */
 function clusterState(world, connection) {
   const members = reach(world, connection)?.members
-  const urls = [...connection.endpoints, ...(members ?? []).flatMap(({ clientURLs }) => clientURLs)]
+  const isGiven = ({ name }) => connection.endpoints.includes(clientUrlOf(name))
+  const isListed = ({ name }) => members?.some(({ clientURLs }) => clientURLs.includes(clientUrlOf(name)))
   const asked = Object.values(world.machines).filter(
-    ({ name, isRunning, data }) => isRunning && data && urls.includes(clientUrlOf(name)),
+    (machine) =>
+      machine.isRunning &&
+      machine.data &&
+      (isGiven(machine) || (isListed(machine) && logsIn(world, machine, connection))),
   )
   const answers = asked.map((machine) => {
     const { cluster, member, generation, files } = machine.accepted
