@@ -4,6 +4,7 @@ import { ITEMS_MAX } from '../../src/attention/attention.ts'
 import { startMuster } from '../support/agent-process.ts'
 import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
+import { eventually } from '../support/eventually.ts'
 import { patientClientOf } from '../support/odd-server.ts'
 import { startRolloutRig } from '../support/rollout-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -28,7 +29,8 @@ test('a service whose instances are held after a mass expiry may be down on ever
   await client.txn({ changes: keys.map((key) => ({ ...key, ttl: 200 })) })
   await expect.poll(() => serviceRows(page)).toEqual(['web | may be down | 3 unconfirmed'])
   expect(await page.locator('main').innerText()).not.toContain('passing')
-  const [text = ''] = (await statusItems(urls)).map(({ text }) => text)
+  // The page sees the missed renewals a moment before the member holds the instances.
+  const text = await eventually('the status', async () => (await statusItems(urls))[0]?.text)
   expect(text).toContain('Service web may be down: 3 instances')
   await page.getByRole('link', { name: 'Open web' }).click()
   await part(page, 'Needs attention').getByText(text).waitFor()
