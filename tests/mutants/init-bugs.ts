@@ -71,6 +71,7 @@ export const INIT_BUGS: readonly Bug[] = [
     'member-folder/generation',
     'offered.ancestors.includes(known.id)',
     'offered.number > known.number',
+    'tests/member-folder/generation.test.ts',
   ),
   bug(
     'a forced generation also replaces later ones',

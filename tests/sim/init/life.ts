@@ -150,8 +150,11 @@ async function runCarelessly(world, random, copy, words) {
 const ACTS = {
   init: (world, random, copy) => runCarelessly(world, random, copy, random.pick(COMMANDS)),
   'replace the CAs': async (world, random, copy) => {
+    // Otherwise few replacements would come to their end.
+    const copiesAgain = random.chance(0.5)
     for (const step of ['trust', 'sign', 'finish']) {
       const result = await runCarelessly(world, random, copy, `--replace-ca ${step}`)
+      if (copiesAgain && result.instructions !== undefined) copyFolders(world, copy)
       settle(world)
       if (result.refusal !== undefined) return result
     }

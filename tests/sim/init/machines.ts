@@ -52,6 +52,11 @@ function accept(machine, folder) {
   machine.kept = folder
   if (kept !== undefined && kept.cluster !== folder.cluster) machine.distrusted = { cas: new Set(), revoked: {} }
   if (kept?.cluster !== folder.cluster || kept.generation === undefined) return
+  // Nothing orders two folders without a manifest, and a copy that stops before the manifest is such a folder.
+  if (kept.generation.number === 0 && folder.generation?.number === 0 && folder.generation.id !== kept.generation.id) {
+    machine.distrusted = { cas: new Set(), revoked: {} }
+    return
+  }
   // --force is the one way back, and says so.
   if (folder.generation?.forcedMs > kept.generation.forcedMs) distrusted.cas.clear()
   else for (const ca of trustedBy(kept)) if (!trustedBy(folder).includes(ca)) distrusted.cas.add(ca)
