@@ -92,13 +92,13 @@ async function askMember(
     }
   }
   // Status 503 comes from a member that is starting, which tells nothing yet.
-  const isStranger =
+  const rejectsAdminFolder =
     generation.status === 404 &&
     (await get(ROOT_TOKENS).then(
       ({ status }) => status === 401 && options.auth !== undefined,
       (error: Error) => isUnknownCa(error.cause),
     ))
-  return { url, loadedCas, isStranger }
+  return { url, loadedCas, rejectsAdminFolder }
 }
 
 /**

@@ -3,9 +3,9 @@ import {
   digestOf,
   FolderFile,
   type FolderTexts,
-  fileAtOdds,
   generationZero,
   manifestIn,
+  mismatchedFile,
   optionsIn,
   revokedIn,
 } from './files.ts'
@@ -62,7 +62,7 @@ export function inspectFolder(files: FolderTexts): Folder {
   if (files[FolderFile.manifest] === undefined)
     return { ...folder, generation: generationZero(files[FolderFile.ca], files[FolderFile.peerCa], revokedIn(files)) }
   if (manifest === undefined) return { ...folder, defect: `${FolderFile.manifest} is damaged` }
-  const file = fileAtOdds(files, manifest)
+  const file = mismatchedFile(files, manifest)
   return file === undefined
     ? { ...folder, generation: manifest.generation }
     : { ...folder, defect: `${file} is not the one of generation ${manifest.generation.number}` }

@@ -92,7 +92,7 @@ export function digestsOf(textOf: (name: string) => string | undefined): Manifes
 }
 
 /** Returns the name of a file that is not the one which the manifest lists. */
-export function fileAtOdds(files: FolderTexts, { options, digests }: Manifest): string | undefined {
+export function mismatchedFile(files: FolderTexts, { options, digests }: Manifest): string | undefined {
   const [, stamp] = STAMP.exec(files[FolderFile.options] ?? '') ?? []
   if (stamp !== versionOf(options)) return FolderFile.options
   return SEALED_FILES.find((name) => digestOf(files[name]) !== digests[name])

@@ -5,9 +5,9 @@ import { compareGenerations, type Generation, nextGeneration } from '../../membe
 import type { AdminFolder } from './admin-folder.ts'
 import type { MemberAnswer } from './inputs.ts'
 
-const WAYS_ON =
-  'Nothing was changed. Get the current copy from whoever changed the cluster last. If it is lost, see "The admin folder is lost" in ' +
-  'docs/init.md. To make this copy the current one, with its CAs and options, add --force'
+const STALE_COPY_ADVICE =
+  'Nothing was changed. Get the current copy from the administrator who changed the cluster last. ' +
+  'If that copy is gone, see "The admin folder is lost" in docs/init.md. To make this copy the current one, with its CAs and options, add --force'
 
 /** The answers of this cluster's members that have a folder. */
 export function ownAnswers({ inputs, record, description }: AdminFolder): readonly MemberAnswer[] {
@@ -30,14 +30,14 @@ export function compareWithMembers(admin: AdminFolder): void {
       admin.draft.notices.add(`the member at ${answer.url} belongs to another cluster, and will refuse these folders`)
   if (request.force === true) {
     admin.draft.notices.add(
-      "these folders replace the members' CAs and options, and all other copies of the admin folder",
+      'members will take the CAs and options of this admin folder, and refuse the folders of its other copies',
     )
     return keepRevocations(admin)
   }
-  const stranger = cluster.answers.find(({ isStranger }) => isStranger)
-  if (stranger !== undefined)
+  const rejecting = cluster.answers.find(({ rejectsAdminFolder }) => rejectsAdminFolder)
+  if (rejecting !== undefined)
     throw new RangeError(
-      `${admin.path} may be an old copy: the member at ${stranger.url} does not fit its CA or token. ${WAYS_ON}`,
+      `${admin.path} may be an old copy: the member at ${rejecting.url} has another CA, or rejects root's token. ${STALE_COPY_ADVICE}`,
     )
   const ours = admin.record.generation
   for (const { name, identity } of answers) {
@@ -46,11 +46,11 @@ export function compareWithMembers(admin: AdminFolder): void {
     const order = compareGenerations(ours, theirs)
     if (order === 'older')
       throw new RangeError(
-        `${admin.path} is an old copy: it has generation ${ours.number}, and ${name} has ${theirs.number}. ${WAYS_ON}`,
+        `${admin.path} is an old copy: it has generation ${ours.number}, and ${name} has ${theirs.number}. ${STALE_COPY_ADVICE}`,
       )
     if (order === 'diverged')
       throw new RangeError(
-        `${admin.path} has diverged from the copy that gave ${name} its generation ${theirs.number}. ${WAYS_ON}`,
+        `${admin.path} has diverged from the copy that gave ${name} its generation ${theirs.number}. ${STALE_COPY_ADVICE}`,
       )
   }
 }

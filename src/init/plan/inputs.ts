@@ -53,8 +53,8 @@ export interface MemberAnswer {
   readonly loadedCas?:
     | readonly { readonly name: CaName; readonly sha256: string; readonly isInUse: boolean }[]
     | undefined
-  /** It tells no generation, and does not fit this folder's CA or token. */
-  readonly isStranger?: boolean
+  /** It tells no generation, and it has another CA or rejects root's token. */
+  readonly rejectsAdminFolder?: boolean
 }
 
 /** A plan uses only those that it needs. */

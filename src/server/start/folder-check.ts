@@ -39,7 +39,7 @@ export async function checkFolderMatch(
   const { identity } = state.raft
   if (config.folder === undefined || isNewClusterForced(config, identity.clusterId, metadata)) return 'matches'
   const isFirstStart = config.initialClusterState === 'new' && !(await isBootstrapped(config))
-  if (await isOfAnotherInit(config, config.folder, state, metadata, isFirstStart)) {
+  if (await isOfAnotherCluster(config, config.folder, state, metadata, isFirstStart)) {
     if (isUnusedState(state)) return 'foreignEmpty'
     throw new MemberError(
       'MUSTER_FOLDER_MISMATCH',
@@ -81,7 +81,7 @@ export async function checkFolderMatch(
 }
 
 /** Whether the data are those of another cluster, which may have the same names and addresses as the folder's. */
-async function isOfAnotherInit(
+async function isOfAnotherCluster(
   config: Config,
   folder: string,
   { raft, store }: StoredMemberState,
@@ -95,7 +95,8 @@ async function isOfAnotherInit(
       kept,
       offered ?? { cluster: clusterOf(config.initialClusterToken), member: config.name },
     )
-  // The data are from an older release, and name no folder. With a folder of that time they keep starting, and so do data that were restored without a folder.
+  // Data of older releases name no folder. Only the first start from a new folder is checked, so that existing installations keep starting.
+  // A restore and --force-new-cluster change the cluster id, so it proves nothing after them.
   if (!isFirstStart || offered?.generation?.number === 0 || metadata.isRestored || metadata.roster?.isForced)
     return false
   // Since this is a first start, a marker is that of the folder which was here before.

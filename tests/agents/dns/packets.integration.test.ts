@@ -139,9 +139,9 @@ test('arbitrary packets never cause an error, and clients on public addresses ge
         const reply = server.respond(packet, from, false)
         if (reply === undefined) return
         if (reply instanceof Promise) throw new Error('nobody was to be asked')
-        const isStranger = from === '203.0.113.7' || from === '2001:db8::1'
+        const rejectsAdminFolder = from === '203.0.113.7' || from === '2001:db8::1'
         const read = parseQuestion(packet)
-        expect(reply.length).toBeLessThanOrEqual(isStranger ? 512 : Math.max(512, read?.edns?.bytesMax ?? 0))
+        expect(reply.length).toBeLessThanOrEqual(rejectsAdminFolder ? 512 : Math.max(512, read?.edns?.bytesMax ?? 0))
         // Only who asks a whole question gets more than what was sent.
         if ((reply.readUInt8(3) & 0xf) !== 0) expect(reply.length).toBeLessThanOrEqual(packet.length)
         expect(reply.readUInt16BE(0)).toBe(packet.readUInt16BE(0))
