@@ -1,6 +1,6 @@
 /**
- * `muster ambassador`: a TCP proxy that gives a service a fixed address while its instances change. This file has the flags and signals,
- * and the proxy is in `src/agents/ambassador/`.
+ * `muster ambassador`: a TCP or HTTP proxy that gives a service a fixed address while its instances change. This file has the flags and
+ * signals, and the proxy is in `src/agents/ambassador/`.
  */
 
 import process from 'node:process'
@@ -8,6 +8,7 @@ import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
 import {
   type BalanceAlgorithm,
+  type ListenerSettings,
   parseListenAddress,
   parseListeners,
   resolveForwardingOptions,
@@ -16,6 +17,7 @@ import { serveAmbassadorStatus } from '../../../src/agents/ambassador/status-pag
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { StatusServer } from '../../../src/agents/status-server.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
+import type { LookOptions } from '../../../src/catalog/instance-list.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
@@ -26,6 +28,7 @@ import { withLog } from '../cli/log.ts'
 import { addLookupOptions, type LookupFlags, lookupOptionsOf } from './lookup-flags.ts'
 
 interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
+  readonly http?: boolean
   readonly listen?: string
   readonly balance?: BalanceAlgorithm
   /** Milliseconds, like the other durations here. */
@@ -40,9 +43,13 @@ interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
 
 const SHUTDOWN_MS_DEFAULT = 10_000
 const CONNECTIONS_MAX = 1_000_000
+const ALL_SERVICES_ADDRESS_DEFAULT = '127.0.0.1:9000'
 
 const HELP = `
 ADDRESS is HOST:PORT. :PORT accepts connections from this machine only, 0.0.0.0:PORT from everywhere.
+
+With --http, each request or gRPC call gets its own instance, so a restart fails none. Without a NAME, one port serves
+all services by the Host header: http://NAME.localhost:9000, or http://NAME with HTTP_PROXY.
 
 If an instance refuses a connection, the next one gets it. If there is none, the connection waits. Connections to an
 instance that is removed continue for --drain-timeout. While the store is unreachable, the last known instances are used.
@@ -51,16 +58,20 @@ TERM and INT: accept no new connections, and exit when the others have ended, at
 A second signal exits at once.
 
 Examples:
-  muster ambassador db --listen :5432
-  muster ambassador web=127.0.0.1:8080 db=:5432 --status-addr :9130
-  muster ambassador web --listen 0.0.0.0:80 --balance least --drain-timeout 5m`
+  muster ambassador --http
+  muster ambassador --http web --listen 0.0.0.0:80 --balance least --drain-timeout 5m
+  muster ambassador db=:5432 cache=:6379 --status-addr :9130`
 
 export function addAmbassador(program: Command): void {
   const command = program
     .command('ambassador')
-    .description('proxy a fixed TCP port to the healthy instances of a service')
-    .argument('<NAME...>', 'a service, with --listen; or several as NAME=ADDRESS')
-    .option('--listen <ADDRESS>', 'address that clients connect to')
+    .description('proxy a fixed port to the healthy instances of a service')
+    .argument('[NAME...]', 'a service, with --listen; or several as NAME=ADDRESS; or none, with --http')
+    .option('--http', 'pick an instance for each HTTP request, instead of each TCP connection')
+    .option(
+      '--listen <ADDRESS>',
+      `address that clients connect to (default without a NAME: ${ALL_SERVICES_ADDRESS_DEFAULT})`,
+    )
     .addOption(
       new Option(
         '--balance <HOW>',
@@ -85,7 +96,7 @@ export function addAmbassador(program: Command): void {
     )
     .option(
       '--max-connections <N>',
-      'connections to each service; further ones are closed at once (default: 4096)',
+      'connections to each port, and requests in flight to each service (default: 4096)',
       wholeNumber(1, CONNECTIONS_MAX),
     )
     .option('--status-addr <ADDRESS>', 'serve /status, /metrics and /health at this address')
@@ -102,15 +113,22 @@ function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> 
   return withLog(flags, (log) => serve(names, flags, log).then(() => 0))
 }
 
+function listenersOf(
+  names: readonly string[],
+  { http, listen }: AmbassadorFlags,
+  lookup: LookOptions,
+): readonly ListenerSettings[] {
+  if (http && names.length === 0)
+    return [{ service: undefined, listen: parseListenAddress(listen ?? ALL_SERVICES_ADDRESS_DEFAULT) }]
+  if (listen === undefined) return parseListeners(names, lookup)
+  // `--listen` gives one address, so it works with exactly one name.
+  return parseListeners(names.length === 1 ? [`${names[0]}=${listen}`] : [], lookup)
+}
+
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
   const lookup = lookupOptionsOf(flags)
-  const { listen, statusAddr } = flags
-  // `--listen` gives one address, so it works with exactly one name.
-  const [serviceName = ''] = names
-  const listeners = parseListeners(
-    listen === undefined ? names : names.length === 1 ? [`${serviceName}=${listen}`] : [],
-    lookup,
-  )
+  const { http: isHttp = false, statusAddr } = flags
+  const listeners = listenersOf(names, flags, lookup)
   const proxySettings = resolveForwardingOptions({
     balance: flags.balance,
     connectMs: flags.connectTimeout,
@@ -129,7 +147,7 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
   )
   const { hooks } = new StoreHealth(log, cache, 'the last known instances stay in use, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
-  const ambassador = new Ambassador(listeners, { client, lookup, forwarding: proxySettings, log, cache })
+  const ambassador = new Ambassador(listeners, { isHttp, client, lookup, forwarding: proxySettings, log, cache })
   const stopRequested = Promise.withResolvers<void>()
   let isStopping = false
   const stop = (): void => {

@@ -1,103 +1,57 @@
 /**
- * Runs several ambassador listeners in one process: opens them, keeps the instance list of each up to date, and shuts them down.
+ * Runs several ambassador listeners in one process: puts them together, opens them, and shuts them down.
  *
- * The ambassador is a TCP proxy that gives a service one fixed address.
+ * The ambassador is a TCP or HTTP proxy that gives a service one fixed address.
  */
 
-import type { InstanceList } from '../../catalog/discover.ts'
-import { discover } from '../../catalog/discover.ts'
-import type { LookOptions } from '../../catalog/instance-list.ts'
-import type { Keys } from '../../client/keys/keys.ts'
-import { backoffMs, pause } from '../../platform/backoff.ts'
-import type { AgentLog } from '../log.ts'
-import type { StateCache } from '../state-cache.ts'
-import { CACHE_FALLBACK_MS } from '../state-cache.ts'
-import { Listener } from './listener.ts'
-import type { ForwardingSettings, ListenerSettings } from './settings.ts'
+import assert from 'node:assert'
+import { HttpForwarder } from './http/forwarder.ts'
+import { Router } from './http/router.ts'
+import { type Forwarder, Listener } from './listener.ts'
+import { Services, type ServicesOptions } from './services.ts'
+import type { ListenerSettings } from './settings.ts'
+import { tcpForwarder } from './tcp.ts'
 
-/** The longest backoff before a failed service lookup is retried. */
-const BACKOFF_MS_MAX = 30_000
-
-export interface AmbassadorOptions {
-  readonly client: Keys
-  readonly lookup: LookOptions
-  readonly forwarding: ForwardingSettings
-  readonly log: AgentLog
-  readonly cache?: StateCache | undefined
+export interface AmbassadorOptions extends ServicesOptions {
+  /** Picks an instance for each HTTP request, instead of each connection. */
+  readonly isHttp: boolean
 }
 
 export class Ambassador {
   readonly listeners: readonly Listener[]
-  readonly #options: AmbassadorOptions
-  readonly #shutdown = new AbortController()
-  readonly #tasks: Promise<void>[] = []
+  readonly services: Services
 
+  /** Starts discovering the instances of the named services. */
   constructor(listeners: readonly ListenerSettings[], options: AmbassadorOptions) {
-    this.#options = options
-    this.listeners = listeners.map((settings) => new Listener(settings, options.forwarding, options.log))
+    const { isHttp, forwarding, log } = options
+    this.services = new Services(options)
+    const forwarderFor = (service: string | undefined): Forwarder => {
+      if (isHttp) return new HttpForwarder(new Router(this.services, service), forwarding.connectMs)
+      assert(service !== undefined, 'a TCP listener must have a service')
+      return tcpForwarder(this.services.keep(service), forwarding.connectMs)
+    }
+    this.listeners = listeners.map(
+      (settings) => new Listener(settings, forwarderFor(settings.service), forwarding.connectionsMax, log),
+    )
   }
 
   /**
-   * Opens all listeners and starts discovering instances. Connections that arrive before the first list has been read wait for it.
-   * @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN`. In that case no listener stays open.
+   * Opens all listeners. Calls that arrive before the first list has been read wait for it.
+   * @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN`. Call `close` in that case too.
    */
   async open(): Promise<void> {
-    try {
-      for (const listener of this.listeners) await listener.open()
-    } catch (error) {
-      await this.close(0)
-      throw error
-    }
-    for (const listener of this.listeners)
-      this.#tasks.push(this.#followService(listener), this.#startFromCache(listener))
+    for (const listener of this.listeners) await listener.open()
   }
 
   /** Stops accepting connections. Resolves when all connections have ended, or after `graceMs` at the latest. */
   async close(graceMs: number): Promise<void> {
     await Promise.all(this.listeners.map((listener) => listener.close(graceMs)))
     // Discovery runs until now, because instances can leave the list while connections are still open.
-    this.#shutdown.abort()
-    await Promise.all(this.#tasks)
+    await this.services.close()
   }
 
   /** Resets all connections, so that a pending `close` resolves soon. */
   reset(): void {
     for (const listener of this.listeners) listener.resetConnections()
   }
-
-  async #startFromCache(listener: Listener): Promise<void> {
-    const { cache } = this.#options
-    const cached = cache?.get<InstanceList>(listener.settings.service)
-    if (cached === undefined) return
-    await pause(CACHE_FALLBACK_MS, this.#shutdown.signal)
-    if (listener.instanceList !== undefined || this.#shutdown.signal.aborted) return
-    cache?.logFallbackOnce()
-    listener.setInstances({ ...cached, stale: true })
-  }
-
-  async #followService(listener: Listener): Promise<void> {
-    const { signal } = this.#shutdown
-    const { client, lookup, log, cache } = this.#options
-    const { service } = listener.settings
-    for (let failures = 1; !signal.aborted; failures += 1) {
-      try {
-        for await (const list of discover(client, service, { ...lookup, healthyOnly: true, signal })) {
-          if (list.stale !== (listener.instanceList?.stale ?? false)) logStaleChange(log, service, list.stale)
-          listener.setInstances(list)
-          if (!list.stale) cache?.set(service, list)
-          failures = 1
-        }
-        return
-      } catch (error) {
-        log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
-        if (listener.instanceList !== undefined) listener.instanceList = { ...listener.instanceList, stale: true }
-      }
-      await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)
-    }
-  }
-}
-
-function logStaleChange(log: AgentLog, service: string, isStale: boolean): void {
-  if (isStale) log.warn({ service }, 'no server answers: using the last known instances')
-  else log.info({ service }, 'a server answers again')
 }

@@ -1,7 +1,7 @@
 /**
- * The load balancer of one service: picks the instance for the next connection, and backs off from instances that fail.
+ * The load balancer of one service: picks the instance for the next connection or request, and backs off from instances that fail.
  *
- * It does no I/O, and the caller passes in the time. `listener.ts` makes the connections.
+ * It does no I/O, and the caller passes in the time. `balancer.ts` makes the attempts. An HTTP request in flight counts as a connection here.
  */
 import assert from 'node:assert'
 import { formatAddress } from '../../catalog/names.ts'
@@ -16,6 +16,8 @@ export interface Backend {
   instance: ServiceInstance
   /** The instance is in the current list, so it can get new connections. */
   isListed: boolean
+  /** Aborts when the instance leaves the list. An instance that comes back gets a new one. */
+  listing: AbortController
   /** Open connections, including those that are still connecting. */
   activeConnections: number
   /** Total connections accepted. */
@@ -59,12 +61,14 @@ export class BackendPool {
       else {
         known.instance = instance
         known.isListed = true
+        if (known.listing.signal.aborted) known.listing = new AbortController()
       }
     }
     const total = instances.reduce((sum, { weight }) => sum + weight, 0)
     for (const backend of this.#backends.values()) {
       // Clamp the current weight. Otherwise a value built up next to a huge weight would skew the rotation long after that weight is gone.
       backend.currentWeight = Math.max(-total, Math.min(total, backend.currentWeight))
+      if (!backend.isListed) backend.listing.abort()
       this.#removeIfUnused(backend)
     }
   }
@@ -101,12 +105,12 @@ export class BackendPool {
 
   /**
    * Records that the backend did not accept a connection, or broke it before any byte was sent.
-   * @param failuresBefore Its consecutive failures when it was chosen. A connection that broke before any byte was sent must not reset
-   * them.
+   * @param failuresBefore Its consecutive failures when it was chosen. So a connection that broke before any byte was sent does not reset
+   * them, and connections that fail together count as one.
    */
   recordFailure(backend: Backend, nowMs: number, failuresBefore: number): void {
     backend.failureCount += 1
-    backend.consecutiveFailures = Math.max(failuresBefore, backend.consecutiveFailures) + 1
+    backend.consecutiveFailures = Math.max(failuresBefore + 1, backend.consecutiveFailures)
     backend.backoffUntilMs = nowMs + backoffMs(backend.consecutiveFailures, this.#backoffMsMax)
   }
 
@@ -132,6 +136,7 @@ function newBackend(instance: ServiceInstance, address: string): Backend {
     address,
     instance,
     isListed: true,
+    listing: new AbortController(),
     activeConnections: 0,
     acceptedCount: 0,
     failureCount: 0,

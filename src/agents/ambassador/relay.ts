@@ -12,13 +12,13 @@ import { dnsCache } from '../../platform/dns-cache.ts'
 const KEEP_ALIVE_MS = 30_000
 
 /** Connects to an instance. @throws the connection error, an Error on timeout, or the signal's reason. */
-export function connectTo({ host, port }: ServiceInstance, timeoutMs: number, signal: AbortSignal): Promise<Socket> {
+export function connectTo({ host, port }: ServiceInstance, timeoutMs: number, signal?: AbortSignal): Promise<Socket> {
   return new Promise((done, failed) => {
     const socket = connect({ host, port, lookup: dnsCache.lookupInstance, allowHalfOpen: true, noDelay: true })
     const end = (): void => {
       clearTimeout(timer)
       socket.off('error', fail)
-      signal.removeEventListener('abort', abort)
+      signal?.removeEventListener('abort', abort)
     }
     const fail = (error: Error): void => {
       end()
@@ -26,16 +26,16 @@ export function connectTo({ host, port }: ServiceInstance, timeoutMs: number, si
       socket.destroy()
       failed(error)
     }
-    const abort = (): void => fail(signal.reason as Error)
+    const abort = (): void => fail(signal?.reason as Error)
     const timer = setTimeout(() => fail(new Error(`no connection to ${host}:${port} in ${timeoutMs} ms`)), timeoutMs)
-    signal.addEventListener('abort', abort, { once: true })
+    signal?.addEventListener('abort', abort, { once: true })
     socket.once('error', fail)
     socket.once('connect', () => {
       end()
       socket.setKeepAlive(true, KEEP_ALIVE_MS)
       done(socket)
     })
-    if (signal.aborted) abort()
+    if (signal?.aborted) abort()
   })
 }
 

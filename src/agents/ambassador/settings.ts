@@ -25,7 +25,8 @@ export interface ListenAddress {
 
 /** A service and the fixed address for it. */
 export interface ListenerSettings {
-  readonly service: string
+  /** Undefined if the port serves all services, by the `Host` of each request. */
+  readonly service: string | undefined
   readonly listen: ListenAddress
 }
 
@@ -43,7 +44,7 @@ export interface ForwardingOptions {
   readonly drainMs?: number | undefined
   /** The longest backoff for a failing instance. Default: 10 s. */
   readonly backoffMsMax?: number | undefined
-  /** The connection limit of one listener. Further connections are closed at once. Default: 4,096. */
+  /** The most connections of one listener, and the most requests in flight to one service. Default: 4,096. */
   readonly connectionsMax?: number | undefined
 }
 
@@ -77,7 +78,8 @@ export function parseListeners(args: readonly string[], lookup: LookOptions): re
     resolveLookup(service, lookup)
     return { service, listen: parseListenAddress(arg.slice(at + 1)) }
   })
-  if (listeners.length === 0) throw badSettingsError('no service given: expected NAME with --listen, or NAME=ADDRESS')
+  if (listeners.length === 0)
+    throw badSettingsError('no service given: expected NAME with --listen, NAME=ADDRESS, or --http for all services')
   if (listeners.length > LISTENERS_MAX)
     throw badSettingsError(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
   return listeners

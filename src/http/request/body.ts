@@ -3,8 +3,8 @@
  */
 
 import type { IncomingMessage } from 'node:http'
+import { hasBody } from '../../platform/has-body.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
-import { hasBody } from './has-body.ts'
 
 /** Bodies up to this size do not count against the total, and skip the queue in `keys/large-write-queue.ts`. */
 export const SMALL_BODY_BYTES_MAX = 16 * 1024

@@ -5,9 +5,9 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { hasBody } from '../../platform/has-body.ts'
 import type { HeaderList } from '../access/cors.ts'
 import { HTTP_LIMITS } from '../limits.ts'
-import { hasBody } from '../request/has-body.ts'
 import { httpDate } from './date.ts'
 
 /** The longest body that is sent with a `Content-Length`. Longer ones are chunked, as in etcd. */

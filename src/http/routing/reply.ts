@@ -3,9 +3,9 @@
 import { AssertionError } from 'node:assert'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyReply } from 'fastify'
+import { hasBody } from '../../platform/has-body.ts'
 import { type BufferedResponse, STALE_HEADER } from '../keys/responses.ts'
 import type { MemberPort } from '../ports.ts'
-import { hasBody } from '../request/has-body.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { NOT_FOUND, sendAndClose, TEXT_HEADERS } from '../response/send.ts'
 

@@ -5,7 +5,7 @@
 
 import type { IncomingMessage } from 'node:http'
 import type { SharedLimit } from '../../http/clients/shared-limit.ts'
-import { hasBody } from '../../http/request/has-body.ts'
+import { hasBody } from '../../platform/has-body.ts'
 
 /** `too large`: this body exceeds its limit. `too many`: all buffered bodies together have reached their limit. */
 export type BodyResult = { readonly body: Buffer | undefined } | { readonly rejection: 'too large' | 'too many' }

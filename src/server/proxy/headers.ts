@@ -3,20 +3,10 @@
  * other headers keep their order and spelling.
  */
 
-const HOP_BY_HOP = new Set([
-  'connection',
-  'keep-alive',
-  'proxy-authenticate',
-  'proxy-authorization',
-  'proxy-connection',
-  'te',
-  'trailer',
-  'trailers',
-  'transfer-encoding',
-  'upgrade',
-])
+import { endToEndHeaders } from '../../platform/hop-by-hop.ts'
+
 /** `Content-Length` is recomputed, and `Expect` is pointless because the body is already buffered. */
-const DROPPED_REQUEST_HEADERS = new Set([...HOP_BY_HOP, 'content-length', 'expect'])
+const DROPPED_REQUEST_HEADERS = ['content-length', 'expect']
 
 /** Lists the ids of the proxies that a request has passed, to detect loops. */
 export const PROXY_CHAIN_HEADER = 'muster-proxies'
@@ -33,17 +23,17 @@ export function requestHeaders(
   bodyBytes: number,
   proxyId: string,
 ): string[] {
-  const connectionHeaders = headersListedInConnection(raw)
+  const kept = endToEndHeaders(raw, DROPPED_REQUEST_HEADERS)
   const pairs: string[] = []
   let forwarded = ''
   let proxyChain = ''
-  for (let at = 0; at < raw.length; at += 2) {
-    const name = raw[at] as string
-    const value = raw[at + 1] as string
+  for (let at = 0; at < kept.length; at += 2) {
+    const name = kept[at] as string
+    const value = kept[at + 1] as string
     const lower = name.toLowerCase()
     if (lower === 'x-forwarded-for') forwarded += forwarded === '' ? value : `, ${value}`
     else if (lower === PROXY_CHAIN_HEADER) proxyChain += `${value}, `
-    else if (!DROPPED_REQUEST_HEADERS.has(lower) && !connectionHeaders?.has(lower)) pairs.push(name, value)
+    else pairs.push(name, value)
   }
   if (clientAddress !== undefined) forwarded += forwarded === '' ? clientAddress : `, ${clientAddress}`
   if (forwarded !== '') pairs.push('X-Forwarded-For', forwarded)
@@ -65,23 +55,5 @@ export function withHostForwarded(raw: readonly string[]): readonly string[] {
 
 /** Returns the headers for the client, as a flat list of names and values. @param raw the member's headers in the same form. */
 export function responseHeaders(raw: readonly (string | Buffer)[]): string[] {
-  const texts = raw.map((text) => (typeof text === 'string' ? text : text.toString('latin1')))
-  const connectionHeaders = headersListedInConnection(texts)
-  const pairs: string[] = []
-  for (let at = 0; at < texts.length; at += 2) {
-    const name = texts[at] as string
-    const lower = name.toLowerCase()
-    if (!HOP_BY_HOP.has(lower) && !connectionHeaders?.has(lower)) pairs.push(name, texts[at + 1] as string)
-  }
-  return pairs
-}
-
-/** The additional hop-by-hop headers that `Connection` lists, or undefined if there are none. */
-function headersListedInConnection(raw: readonly string[]): ReadonlySet<string> | undefined {
-  for (let at = 0; at < raw.length; at += 2) {
-    if ((raw[at] as string).toLowerCase() !== 'connection') continue
-    const names = (raw[at + 1] as string).toLowerCase().split(',')
-    return new Set(names.map((name) => name.trim()))
-  }
-  return undefined
+  return endToEndHeaders(raw)
 }

@@ -1,9 +1,11 @@
-/** Tests connections through an ambassador listener: routing, failover when an instance fails, and closing. */
+/** Tests TCP connections through the ambassador: routing, failover when an instance fails, and closing. */
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { Balancer } from '../../../src/agents/ambassador/balancer.ts'
 import { Listener } from '../../../src/agents/ambassador/listener.ts'
 import { type ForwardingOptions, resolveForwardingOptions } from '../../../src/agents/ambassador/settings.ts'
+import { tcpForwarder } from '../../../src/agents/ambassador/tcp.ts'
 import { SILENT_LOG } from '../../../src/agents/log.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -49,20 +51,24 @@ const greet = (name: string) => (socket: Socket) => {
   socket.on('end', () => socket.end()).resume()
 }
 
-async function open(options: ForwardingOptions = {}, ...instances: readonly ServiceInstance[]): Promise<Listener> {
-  const listener = new Listener(
-    { service: 'api', listen: { host: '127.0.0.1', port: 0 } },
-    resolveForwardingOptions({ connectMs: 500, waitMs: 5_000, ...options }),
-    SILENT_LOG,
-  )
+function listenerAt(port: number, options: ForwardingOptions = {}) {
+  const forwarding = resolveForwardingOptions({ connectMs: 500, waitMs: 5_000, ...options })
+  const balancer = new Balancer('api', forwarding, SILENT_LOG)
+  const settings = { service: 'api', listen: { host: '127.0.0.1', port } }
+  const forwarder = tcpForwarder(balancer, forwarding.connectMs)
+  return Object.assign(new Listener(settings, forwarder, forwarding.connectionsMax, SILENT_LOG), { balancer })
+}
+
+async function open(options: ForwardingOptions = {}, ...instances: readonly ServiceInstance[]) {
+  const listener = listenerAt(0, options)
   await listener.open()
-  onTestFinished(() => listener.close(0))
+  onTestFinished(() => listener.close(0).then(() => listener.balancer.close()))
   if (instances.length > 0) list(listener, ...instances)
   return listener
 }
 
-function list(listener: Listener, ...instances: readonly ServiceInstance[]): void {
-  listener.setInstances({ name: 'api', instances, index: 1, stale: false })
+function list(listener, ...instances: readonly ServiceInstance[]): void {
+  listener.balancer.setInstances({ name: 'api', instances, index: 1, stale: false })
 }
 
 function consumer(listener: Listener): Socket {
@@ -109,8 +115,13 @@ describe('a proxied connection', () => {
     const listener = await open({}, a.instance)
     const long = 'x'.repeat(3_000_000)
     expect(await ask(listener, long)).toBe(`a heard ${long}`)
-    await eventually('it to be over', () => listener.connections === 0)
-    expect(listener.counts).toMatchObject({ accepted: 1, bytesUp: long.length, bytesDown: long.length + 8, retried: 0 })
+    await eventually('it to be over', () => listener.balancer.activeCalls === 0)
+    expect(listener.balancer.counts).toMatchObject({
+      calls: 1,
+      bytesUp: long.length,
+      bytesDown: long.length + 8,
+      retried: 0,
+    })
   })
 
   test('can be closed by the instance first', async () => {
@@ -131,7 +142,7 @@ describe('a proxied connection', () => {
     const socket = await greeted(listener, 'half')
     socket.write('go on')
     expect(await ended(socket)).toBe('reset')
-    expect(listener.counts.retried).toBe(0)
+    expect(listener.balancer.counts.retried).toBe(0)
   })
 
   test("is reset on the instance's side when the consumer resets it", async () => {
@@ -172,8 +183,8 @@ describe('failover between instances', () => {
     const b = await instanceOf('b', echo('b'))
     const listener = await open({}, at('a', await deadPort()), b.instance)
     for (let each = 0; each < 4; each += 1) expect(await ask(listener, 'hi')).toBe('b heard hi')
-    expect(listener.counts).toMatchObject({ retried: 1, abandoned: 0 })
-    expect([...listener.pool.backends].map(({ id, failureCount }) => [id, failureCount])).toEqual([
+    expect(listener.balancer.counts).toMatchObject({ retried: 1, abandoned: 0 })
+    expect([...listener.balancer.pool.backends].map(({ id, failureCount }) => [id, failureCount])).toEqual([
       ['a', 1],
       ['b', 0],
     ])
@@ -186,13 +197,13 @@ describe('failover between instances', () => {
     const socket = await greeted(listener, 'b')
     socket.end()
     expect(await ended(socket)).toBe('in order')
-    expect(listener.counts.retried).toBe(1)
+    expect(listener.balancer.counts.retried).toBe(1)
   })
 
   test('holds the connection while all instances fail, then routes it to a newly listed one', async () => {
     const listener = await open({ connectMs: 50 }, at('a', await deadPort()))
     const answer = ask(listener, 'hi')
-    await eventually('it to wait', () => listener.waitingConnections === 1)
+    await eventually('it to wait', () => listener.balancer.waitingCalls === 1)
     const b = await instanceOf('b', echo('b'))
     list(listener, b.instance)
     expect(await answer).toBe('b heard hi')
@@ -201,7 +212,7 @@ describe('failover between instances', () => {
   test('resets the connection if no instance becomes reachable within waitMs', async () => {
     const listener = await open({ waitMs: 50 }, at('a', await deadPort()))
     expect(await ended(consumer(listener))).toBe('reset')
-    expect(listener.counts.abandoned).toBe(1)
+    expect(listener.balancer.counts.abandoned).toBe(1)
   })
 
   test('routes connections to a failed instance again once it recovers', async () => {
@@ -210,10 +221,10 @@ describe('failover between instances', () => {
     await new Promise((done) => a.server.close(done))
     const listener = await open({ waitMs: 10_000 }, at('a', port))
     const answer = ask(listener, 'hi')
-    await eventually('a failure', () => ([...listener.pool.backends][0]?.failureCount ?? 0) > 0)
+    await eventually('a failure', () => ([...listener.balancer.pool.backends][0]?.failureCount ?? 0) > 0)
     await new Promise<void>((done) => a.server.listen(port, '127.0.0.1', done))
     expect(await answer).toBe('a heard hi')
-    expect([...listener.pool.backends][0]).toMatchObject({ consecutiveFailures: 0, acceptedCount: 1 })
+    expect([...listener.balancer.pool.backends][0]).toMatchObject({ consecutiveFailures: 0, acceptedCount: 1 })
   })
 })
 
@@ -221,7 +232,7 @@ describe('a listener that has not yet received the instance list', () => {
   test('holds connections until an instance is listed', async () => {
     const listener = await open()
     const answer = ask(listener, 'hi')
-    await eventually('it to wait', () => listener.waitingConnections === 1)
+    await eventually('it to wait', () => listener.balancer.waitingCalls === 1)
     const a = await instanceOf('a', echo('a'))
     list(listener, a.instance)
     expect(await answer).toBe('a heard hi')
@@ -230,9 +241,9 @@ describe('a listener that has not yet received the instance list', () => {
   test('releases the waiting connection of a disconnected consumer by the time waitMs expires', async () => {
     const listener = await open({ waitMs: 100 })
     const socket = consumer(listener)
-    await eventually('it to wait', () => listener.waitingConnections === 1)
+    await eventually('it to wait', () => listener.balancer.waitingCalls === 1)
     socket.resetAndDestroy()
-    await eventually('it to be over', () => listener.connections === 0 && listener.waitingConnections === 0)
+    await eventually('it to be over', () => listener.connections === 0 && listener.balancer.waitingCalls === 0)
   })
 })
 
@@ -247,8 +258,8 @@ describe('an instance that is removed from the list', () => {
     await greeted(listener, 'b')
     old.end()
     expect(await ended(old)).toBe('in order')
-    await eventually('it to be forgotten', () => [...listener.pool.backends].every(({ id }) => id === 'b'))
-    expect(listener.counts.cut).toBe(0)
+    await eventually('it to be forgotten', () => [...listener.balancer.pool.backends].every(({ id }) => id === 'b'))
+    expect(listener.balancer.counts.cut).toBe(0)
   })
 
   test('has its connections reset when the drain timeout expires', async () => {
@@ -257,7 +268,7 @@ describe('an instance that is removed from the list', () => {
     const old = await greeted(listener, 'a')
     list(listener)
     expect(await ended(old)).toBe('reset')
-    expect(listener.counts.cut).toBe(1)
+    expect(listener.balancer.counts.cut).toBe(1)
   })
 
   test('keeps its connections if it is listed again before the drain timeout', async () => {
@@ -271,7 +282,7 @@ describe('an instance that is removed from the list', () => {
     expect(await ended(cut)).toBe('reset')
     kept.end()
     expect(await ended(kept)).toBe('in order')
-    expect(listener.counts.cut).toBe(1)
+    expect(listener.balancer.counts.cut).toBe(1)
   })
 })
 
@@ -309,11 +320,7 @@ describe('listener limits, startup and shutdown', () => {
 
   test('open() fails with MUSTER_AMBASSADOR_LISTEN if the address is in use', async () => {
     const listener = await open()
-    const other = new Listener(
-      { service: 'api', listen: { host: '127.0.0.1', port: listener.address.port } },
-      resolveForwardingOptions({}),
-      SILENT_LOG,
-    )
+    const other = listenerAt(listener.address.port)
     await expect(other.open()).rejects.toMatchObject({ code: 'MUSTER_AMBASSADOR_LISTEN' })
   })
 })
