@@ -4,6 +4,7 @@
  */
 
 import type { BenchRow, DeploymentJob, Job } from './row.ts'
+import { ambassadorJob } from './rows/ambassador.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
@@ -30,6 +31,7 @@ export const JOBS: readonly (Job | DeploymentJob)[] = [
   coldStartJob,
   startJob,
   supervisorJob,
+  ambassadorJob,
   bulkJob,
   transactionJob,
   rolloutJob,

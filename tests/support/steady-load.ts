@@ -1,9 +1,9 @@
 /**
- * Clients that repeatedly send requests to a web server, each on a new connection, and record the results.
+ * Clients that repeatedly send requests to a web server, by default each on a new connection, and record the results.
  *
  * They stop when the test ends. Contains no assertions.
  */
-import { request } from 'node:http'
+import { type RequestOptions, request } from 'node:http'
 import { setTimeout as wait } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
 import { eventually } from './eventually.ts'
@@ -21,10 +21,12 @@ export class SteadyLoad {
   #answerers = new Set<string>()
   #answers = 0
   readonly #url: string
+  readonly #options: RequestOptions
   #isOver = false
 
   /** Begins. @param clients that ask at the same time */
-  constructor(url: string, clients: number) {
+  constructor(url: string, clients: number, options: RequestOptions = {}) {
+    this.#options = { agent: false, timeout: REQUEST_MS_MAX, ...options }
     this.#url = url
     const all = Promise.all(Array.from({ length: clients }, () => this.#ask()))
     onTestFinished(async () => {
@@ -52,7 +54,7 @@ export class SteadyLoad {
 
   #once(): Promise<string | undefined> {
     return new Promise((done) => {
-      const asking = request(this.#url, { agent: false, timeout: REQUEST_MS_MAX }, (response) => {
+      const asking = request(this.#url, this.#options, (response) => {
         let text = ''
         response.setEncoding('utf8').on('data', (piece) => {
           text += piece

@@ -104,6 +104,24 @@ test('an unlisted instance finishes its stream, and then loses its connection', 
   await eventually('the close', () => a.sockets.size === 0)
 })
 
+test('a slow consumer gets the whole response of an instance that has exited since', async () => {
+  // More than the consumer and its stream take, so that the rest waits in the stream from the instance.
+  const bytes = 180_000
+  const a = await instance('a')
+  const { start, balancer } = await open([a])
+  const request = start({})
+  const [stream] = await a.next()
+  const { session } = stream
+  stream.respond()
+  await closed(stream.end('x'.repeat(bytes)))
+  await new Promise((done) => session.ping(done))
+  for (const socket of a.sockets) socket.destroy()
+  await eventually('the release', () => balancer.activeCalls === 0)
+  const pieces = []
+  await closed(request.on('data', (piece) => pieces.push(piece)))
+  expect([Buffer.concat(pieces).length, request.rstCode]).toEqual([bytes, 0])
+})
+
 test.for([
   ['gRPC', GRPC, { status: '14', rstCode: 0 }],
   ['other', { ':method': 'POST' }, { status: undefined, rstCode: constants.NGHTTP2_INTERNAL_ERROR }],
@@ -115,8 +133,10 @@ test.for([
     status = trailers['grpc-status']
     request.end()
   })
-  await once(request, 'data')
-  for (const socket of a.sockets) socket.destroy()
+  const [[session]] = await Promise.all([once(a.server, 'session'), once(request, 'data')])
+  session.goaway()
+  await new Promise((done) => session.ping(done))
+  for (const socket of a.sockets) socket.resetAndDestroy()
   await closed(request)
   expect({ status, rstCode: request.rstCode }).toEqual(expected)
 })

@@ -5,7 +5,8 @@
  */
 
 import { once } from 'node:events'
-import { type ClientHttp2Session, connect } from 'node:http2'
+import { type ClientHttp2Session, connect, type Http2Session } from 'node:http2'
+import type { Socket } from 'node:net'
 import { Pool } from 'undici'
 import type { Backend } from '../pool.ts'
 import { connectTo } from '../relay.ts'
@@ -73,14 +74,11 @@ export class InstanceConnections {
   /** Waits for the instance's settings, so that no request is lost to a server of another protocol. */
   async #handshake({ instance }: Backend, unlisted: AbortSignal): Promise<ClientHttp2Session> {
     const socket = await connectTo(instance, this.#connectMs, unlisted)
-    // A session does not notice that a half-open socket has ended.
-    socket.allowHalfOpen = false
     const session = connect(ORIGIN, { createConnection: () => socket, maxSessionMemory: SESSION_MEMORY_MAX })
     const close = (): void => session.close()
     unlisted.addEventListener('abort', close)
     session.once('close', () => unlisted.removeEventListener('abort', close))
-    // Each stream reports the error.
-    session.on('error', () => {})
+    failWithSocket(session, socket)
     try {
       await once(session, 'remoteSettings', { signal: AbortSignal.timeout(this.#connectMs) })
     } catch (cause) {
@@ -91,4 +89,13 @@ export class InstanceConnections {
     }
     return session
   }
+}
+
+/** Makes sure that when the socket ends or breaks, each unfinished stream of its session ends with an error code. */
+export function failWithSocket(session: Http2Session, socket: Socket): void {
+  // A session does not notice that a half-open socket has ended.
+  socket.allowHalfOpen = false
+  // After GOAWAY, a session would take a reset for a normal close.
+  socket.prependListener('error', (error) => session.destroy(error))
+  session.on('error', () => {})
 }

@@ -10,7 +10,7 @@ import type { Socket } from 'node:net'
 import { hasBody } from '../../../platform/has-body.ts'
 import { declineUpgrade, keepParsingAfterUpgradeOffers } from '../../../platform/upgrade-offers.ts'
 import type { Forwarder } from '../listener.ts'
-import { HEADER_BYTES_MAX, InstanceConnections, SESSION_MEMORY_MAX } from './connections.ts'
+import { failWithSocket, HEADER_BYTES_MAX, InstanceConnections, SESSION_MEMORY_MAX } from './connections.ts'
 import { Http1Call, sendRefusal } from './http1-call.ts'
 import { Http2Call } from './http2-call.ts'
 import type { Router } from './router.ts'
@@ -127,10 +127,9 @@ export class HttpForwarder implements Forwarder {
       streamResetBurst: STREAM_RESETS_MAX,
       streamResetRate: STREAM_RESETS_MAX,
     })
-    // A session does not notice that a half-open socket has ended.
-    consumer.allowHalfOpen = false
+    failWithSocket(session, consumer)
     this.#sessions.add(session)
-    session.on('close', () => this.#sessions.delete(session)).on('error', () => {})
+    session.on('close', () => this.#sessions.delete(session))
     session.on('stream', (stream, headers, _flags, rawHeaders) => this.#onStream(stream, headers, rawHeaders))
   }
 

@@ -15,7 +15,7 @@ import type { InstanceConnections } from './connections.ts'
 import { canRetry } from './retries.ts'
 import type { HttpCall, Refusal } from './router.ts'
 
-const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_REFUSED_STREAM } = constants
+const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = constants
 /** A session is replaced well before it runs out of stream ids, at 2 ** 31. */
 const STREAM_ID_MAX = 2 ** 30
 const GRPC_UNAVAILABLE = '14'
@@ -106,7 +106,7 @@ export class Http2Call implements HttpCall {
     })
     await new Promise((done) => instance.once('close', done))
     consumer.unpipe()
-    if (consumer.headersSent) this.#finishResponse()
+    if (consumer.headersSent) this.#finishResponse(instance)
     else if (instance.rstCode !== NGHTTP2_REFUSED_STREAM) this.#arrivals += 1
     // The instance did nothing, but the body is gone. The consumer still has it, and repeats a refused stream by itself.
     else if (hasBody) consumer.close(NGHTTP2_REFUSED_STREAM)
@@ -127,13 +127,18 @@ export class Http2Call implements HttpCall {
     else pipeBody(instance, this.consumer)
   }
 
-  /** Makes sure that the consumer does not take a truncated response for a complete one. */
-  #finishResponse(): void {
+  /** Ends the response if the stream from the instance has closed before its end was read. */
+  #finishResponse(instance: ClientHttp2Stream): void {
     const { consumer } = this
     consumer.resume()
     if (consumer.writableEnded || consumer.destroyed) return
     const message = 'muster ambassador: the instance broke off its response'
-    if (this.#isGrpc) {
+    if (instance.rstCode === NGHTTP2_NO_ERROR) {
+      // The response is complete. The instance closed its connection while the rest waited for a slow consumer.
+      instance.unpipe()
+      for (let rest = instance.read(); rest !== null; rest = instance.read()) consumer.write(rest)
+      consumer.end()
+    } else if (this.#isGrpc) {
       this.#trailers = grpcUnavailable(message)
       consumer.end()
     } else consumer.destroy(new Error(message))
@@ -142,10 +147,11 @@ export class Http2Call implements HttpCall {
 
 /** A stream also emits `end` after a reset, which is not the end of its body. */
 function pipeBody(from: Http2Stream, to: Http2Stream): void {
-  from.pipe(to, { end: false })
-  from.once('end', () => {
+  const end = (): void => {
     if (!from.rstCode) to.end()
-  })
+  }
+  if (from.readableEnded) end()
+  else from.once('end', end).pipe(to, { end: false })
 }
 
 /** Repeated headers stay apart, because each is one value of gRPC's metadata. */
