@@ -72,7 +72,7 @@ services:
 
   ambassador:
     <<: *client
-    entrypoint: [muster, ambassador, "web=0.0.0.0:8080", --status-addr, "0.0.0.0:9130"]
+    entrypoint: [muster, ambassador, --http, "web=0.0.0.0:8080", --status-addr, "0.0.0.0:9130"]
     # Healthy while it has an instance to connect to.
     healthcheck:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:9130/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]

@@ -1,6 +1,7 @@
-// A server that answers slowly with its port, and closes gracefully at TERM, as Node.js's manual suggests.
+// A server that answers slowly with its port, closes gracefully at TERM, and crashes at an order if its greeting is bad.
 const port = process.env.MUSTER_SERVICE_PORT
 const server = require('node:http').createServer((request, response) => {
+  if (process.env.GREETING === 'fatal' && request.method === 'POST') process.exit(1)
   request.resume().on('end', () => setTimeout(() => response.end(port), 50))
 })
 server.listen(port, '127.0.0.1')

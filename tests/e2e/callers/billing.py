@@ -1,8 +1,10 @@
-# A WSGI application that answers slowly with its port.
-import os, time
+# A WSGI application that answers slowly with its port, and ends its server at an order if its greeting is bad.
+import os, signal, time
 
 
 def app(environ, start_response):
+    if os.environ.get("GREETING") == "fatal" and environ["REQUEST_METHOD"] == "POST":
+        os.kill(os.getppid(), signal.SIGQUIT)
     environ["wsgi.input"].read()
     time.sleep(0.05)
     start_response("200 OK", [])

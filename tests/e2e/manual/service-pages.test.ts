@@ -1,6 +1,6 @@
 /** Verifies the pages on services and locks: their commands run in order and produce the documented results. */
 
-import { createConnection, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { clusterOfFile } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -109,22 +109,18 @@ test('find-services.md: one service calls another through an ambassador', async 
 })
 
 test('find-services.md: an ambassador forwards a fixed local address to an instance', async () => {
-  const database = createServer((socket) => socket.end('from the instance'))
+  const response = 'HTTP/1.1 200 OK\r\nContent-Length: 17\r\n\r\nfrom the instance'
+  const database = createServer((socket) => socket.once('data', () => socket.end(response)))
   await new Promise<void>((done) => database.listen(0, '127.0.0.1', done))
   onTestFinished(() => void database.close())
   const address = database.address()
   if (address === null || typeof address === 'string') throw new Error('it has no port')
   for (const name of ['db', 'web']) await put(`/services/${name}/host1:${name}:1`, `127.0.0.1:${address.port}`)
   const { blocks, start, map } = await openPage('find-services.md', 8, member())
-  for (const block of blocks.slice(6)) {
-    const serving = start(block)
+  for (const [at, address] of ['127.0.0.1:8080', '127.0.0.1:5432'].entries()) {
+    const serving = start(blocks[6 + at])
     await serving.untilOutput(/listening/)
-    const port = (await map('--listen :5432')).split(':')[1]
-    const said = await new Promise<string>((done, failed) => {
-      const socket = createConnection(Number(port), '127.0.0.1')
-      socket.setEncoding('utf8').once('data', done).once('error', failed)
-    })
-    expect(said).toBe('from the instance')
+    expect(await (await fetch(`http://${await map(address)}`)).text()).toBe('from the instance')
     serving.kill('SIGTERM')
     await serving.exited
   }
