@@ -148,7 +148,7 @@ export class Balancer {
   #recordFailure(backend: Backend, failuresBefore: number, error: Error): void {
     if (failuresBefore === 0 && backend.consecutiveFailures === 0) {
       const fields = { service: this.service, id: backend.id, address: backend.address, err: error }
-      this.#log.warn(fields, 'cannot connect to an instance')
+      this.#log.warn(fields, 'an instance does not respond: trying the others first')
     }
     this.pool.recordFailure(backend, performance.now(), failuresBefore)
   }

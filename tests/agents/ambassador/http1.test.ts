@@ -296,6 +296,14 @@ describe('upgrades and tunnels', () => {
     expect(socket.heard.split('\r\n\r\n').map(({ length }, part) => part && length)).toEqual([0, long.length])
   })
 
+  test('the instance hears when a consumer leaves before the switch', async () => {
+    const a = await manual()
+    const socket = (await openAmbassador([a])).raw(UPGRADE)
+    const [, response] = await a.next()
+    socket.destroy()
+    await once(response, 'close')
+  })
+
   test('an upgrade behind an unanswered request closes the connection', async () => {
     const { raw, balancer } = await openAmbassador([await manual()])
     await once(raw(`GET / HTTP/1.1\r\nHost: api\r\n\r\n${UPGRADE}`), 'close')

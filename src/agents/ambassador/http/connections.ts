@@ -4,7 +4,6 @@
  * They belong to an instance's listing. When that ends, each of them closes as soon as it is idle.
  */
 
-import { once } from 'node:events'
 import { type ClientHttp2Session, connect, type Http2Session } from 'node:http2'
 import type { Socket } from 'node:net'
 import { Pool } from 'undici'
@@ -13,8 +12,12 @@ import { connectTo } from '../relay.ts'
 
 /** As large as a request's or response's headers may be. */
 export const HEADER_BYTES_MAX = 64 * 1024
-/** In MiB. With the default of 10, a few hundred streams that wait for a slow reader would make a session refuse all others. */
-export const SESSION_MEMORY_MAX = 1024
+export const SESSION_OPTIONS = {
+  // In MiB. With the default of 10, a few hundred streams that wait for a slow reader would make a session refuse all others.
+  maxSessionMemory: 1024,
+  // Whether a header may be repeated is for the two ends to decide.
+  strictSingleValueFields: false,
+} as const
 /**
  * An idle connection must be closed here first, or a request could cross the instance's close and fail. gunicorn waits only two seconds.
  * An instance that sends `Keep-Alive: timeout` is taken at its word.
@@ -74,19 +77,16 @@ export class InstanceConnections {
   /** Waits for the instance's settings, so that no request is lost to a server of another protocol. */
   async #handshake({ instance }: Backend, unlisted: AbortSignal): Promise<ClientHttp2Session> {
     const socket = await connectTo(instance, this.#connectMs, unlisted)
-    const session = connect(ORIGIN, { createConnection: () => socket, maxSessionMemory: SESSION_MEMORY_MAX })
+    const session = connect(ORIGIN, { ...SESSION_OPTIONS, createConnection: () => socket })
     const close = (): void => session.close()
     unlisted.addEventListener('abort', close)
     session.once('close', () => unlisted.removeEventListener('abort', close))
     failWithSocket(session, socket)
-    try {
-      await once(session, 'remoteSettings', { signal: AbortSignal.timeout(this.#connectMs) })
-    } catch (cause) {
-      session.destroy()
-      throw new Error('the consumer uses HTTP/2 without TLS, and the instance did not answer in that protocol', {
-        cause,
-      })
-    }
+    using _timeout = setTimeout(() => session.destroy(), this.#connectMs)
+    await new Promise((done, failed) => {
+      const message = 'the consumer uses HTTP/2 without TLS, and the instance did not answer in that protocol'
+      session.once('remoteSettings', done).once('close', () => failed(new Error(message)))
+    })
     return session
   }
 }

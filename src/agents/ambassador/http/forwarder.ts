@@ -10,7 +10,7 @@ import type { Socket } from 'node:net'
 import { hasBody } from '../../../platform/has-body.ts'
 import { declineUpgrade, keepParsingAfterUpgradeOffers } from '../../../platform/upgrade-offers.ts'
 import type { Forwarder } from '../listener.ts'
-import { failWithSocket, HEADER_BYTES_MAX, InstanceConnections, SESSION_MEMORY_MAX } from './connections.ts'
+import { failWithSocket, HEADER_BYTES_MAX, InstanceConnections, SESSION_OPTIONS } from './connections.ts'
 import { Http1Call, sendRefusal } from './http1-call.ts'
 import { Http2Call } from './http2-call.ts'
 import type { Router } from './router.ts'
@@ -106,7 +106,10 @@ export class HttpForwarder implements Forwarder {
 
   #onUpgrade(request: IncomingMessage, head: Buffer): void {
     const response = takeOver(request, head)
-    if (response !== undefined) this.#onRequest(request, response, request.headers.upgrade)
+    if (response === undefined) return
+    // Until the protocol is switched, a consumer that closes its side has left.
+    request.socket.once('end', () => response.statusCode === 101 || request.socket.destroy())
+    this.#onRequest(request, response, request.headers.upgrade)
   }
 
   /** The tunnel ends here, and what comes through it is read as requests again. So each of them still gets its own instance. */
@@ -123,7 +126,7 @@ export class HttpForwarder implements Forwarder {
 
   #startSession(consumer: Socket): void {
     const session = http2.performServerHandshake(consumer, {
-      maxSessionMemory: SESSION_MEMORY_MAX,
+      ...SESSION_OPTIONS,
       streamResetBurst: STREAM_RESETS_MAX,
       streamResetRate: STREAM_RESETS_MAX,
     })
