@@ -168,6 +168,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     types: [],
     node: 'any',
     packages: [
+      '@bufbuild/protobuf',
       'dns-packet',
       'dotenv',
       'p-map',

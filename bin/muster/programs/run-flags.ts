@@ -51,7 +51,8 @@ It needs the rights of "muster service add NAME". Without --port, the program is
 
 The address is listed once the check passes. To stop or restart COMMAND, muster removes the address, waits for --linger,
 sends --kill-signal once, and waits for the exit.
-CHECK is ${listCheckForms()}. With a TCP port, the default is tcp.
+CHECK is ${listCheckForms()}.
+With a TCP port, the default is tcp.
 Without --check, a program that has answered HTTP must also answer it after a change.
 
 Signals: TERM and INT stop the program, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.

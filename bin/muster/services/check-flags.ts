@@ -50,12 +50,16 @@ export function addHealthOptions(command: Command, intervalDefault: string): Com
     .option('--check-interval <DURATION>', `time between checks (default: ${intervalDefault})`, parseTimeUpToDayMs)
     .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', parseTimeUpToDayMs)
     .option('--check-method <METHOD>', 'method of an HTTP check (default: GET)')
-    .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collectRepeated)
+    .option(
+      '--check-header <HEADER>',
+      'header of an HTTP or gRPC check, as "Name: value"; may be repeated',
+      collectRepeated,
+    )
     .option('--check-user <USER:PASSWORD>', 'Basic authentication for an HTTP check')
     .option('--check-status <STATUSES>', 'HTTP statuses that pass, as in 204 or 200-299,401 (default: 200-399)')
-    .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS check must have')
+    .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS or gRPC check must have')
     .option('--check-ca <FILE>', "CA that signed that certificate (default: this machine's CAs)")
-    .option('--check-skip-verify', 'accept any certificate in an HTTPS check')
+    .option('--check-skip-verify', 'accept any certificate in an HTTPS or gRPC check')
     .option(
       '--rise <N>',
       'successes in a row before the check counts as passing (default: 1)',
@@ -75,7 +79,7 @@ export function checkOptionsOf(flags: CheckFlags): CheckOptions | undefined {
   if (check === undefined) {
     if (Object.keys(http).length === 0) return undefined
     throw badSettingsError(
-      'the options of an HTTP check need --check; in a file of services they are fields of "check"',
+      'the options of an HTTP or gRPC check need --check; in a file of services they are fields of "check"',
     )
   }
   if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {

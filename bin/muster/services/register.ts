@@ -62,7 +62,7 @@ once, but with --file, HUP reads the file again.
 Without a COMMAND, HUP reads --file again, USR1 compares with the store, and USR2 logs the status.
 
 CHECK is ${listCheckForms()}.
-With --check-server-name, --check-ca or --check-skip-verify, /path is requested over HTTPS.
+With --check-server-name, --check-ca or --check-skip-verify, /path and grpc are checked over TLS.
 
 To give the program its configuration too: muster run
 To take the service out of use without stopping it: muster drain NAME

@@ -114,7 +114,7 @@ export function addRegistrator(program: Command): void {
       'variables of containers to publish as attributes, as in SERVICE_REGION,SERVICE_VERSION; or all (default: none)',
       parseEnvAttrs,
     )
-    .option('--check-default <CHECK>', 'check for services that have none: tcp, or /path')
+    .option('--check-default <CHECK>', 'check for services that have none: tcp, grpc or /path')
     .option(
       '--deregister-after <DURATION>',
       'remove the record of a service after it was critical for this long, unless its check says otherwise',

@@ -36,7 +36,7 @@ export interface ServiceOptions {
   readonly agent?: string
   /** The port within the container. */
   readonly exposedPort?: number
-  /** The health check. Without one the instance counts as passing. As text: `http://…`, `/path`, `tcp`, `tcp://host:port` or `cmd:…`. */
+  /** The health check. Without one the instance counts as passing. As text, it has a form of `--check`, such as `/path`, `tcp` or `grpc`. */
   readonly check?: CheckOptions | string
   /** The health is reported by an external check. Not to be combined with `check`. */
   readonly checkedElsewhere?: boolean

@@ -48,6 +48,7 @@ const STRINGS = v.exactOptional(recordOf(v.string(), v.pipe(SCALAR, v.toString()
 const CHECK_KINDS = {
   http: STRING,
   tcp: v.exactOptional(v.union([v.string(), v.boolean()], 'expected an address')),
+  grpc: v.exactOptional(v.union([v.string(), v.boolean()], 'expected true, HOST:PORT or /SERVICE')),
   cmd: STRING,
 } satisfies Record<CheckKind, v.GenericSchema>
 

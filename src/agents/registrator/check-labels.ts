@@ -6,13 +6,9 @@ import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
 import type { CheckOptions } from '../register/checks/check.ts'
-import {
-  type HttpCheckOptions,
-  PEM_START,
-  parseHeaderLines,
-  resolveHttpTarget,
-} from '../register/checks/http-target.ts'
-import { type CheckKind, usesInstanceAddress } from '../register/checks/kinds.ts'
+import { type HttpCheckOptions, parseHeaderLines } from '../register/checks/http-target.ts'
+import { type CheckKind, resolveTarget, usesInstanceAddress } from '../register/checks/kinds.ts'
+import { PEM_START } from '../register/checks/tls-options.ts'
 
 export interface CheckRules {
   /** The check for services that have none of their own, if any. */
@@ -53,6 +49,7 @@ interface KindLabels {
 const KIND_LABELS: Readonly<Record<CheckKind, KindLabels>> = {
   http: { names: ['check_http', 'check_https'], parse: parseHttpLabel },
   tcp: { names: ['check_tcp'], parse: parseTcpLabel },
+  grpc: { names: ['check_grpc'], parse: parseGrpcLabel },
   cmd: { names: ['check_cmd', 'check_script'], parse: parseCommandLabel },
 }
 
@@ -82,7 +79,7 @@ export function declaresCheck(metadata: ServiceMetadata): boolean {
   const labels = [...Object.values(KIND_LABELS).flatMap(({ names }) => names), 'check_ttl']
   return labels.some((label) => {
     const value = metadata[label]?.trim() ?? ''
-    return value !== '' && !(label === 'check_tcp' && value === 'false')
+    return value !== '' && !(['check_tcp', 'check_grpc'].includes(label) && value === 'false')
   })
 }
 
@@ -122,11 +119,9 @@ function targetOf(
 }
 
 function parseHttpLabel(path: string, context: LabelContext): CheckOptions | undefined {
-  const { label, settingOf, address, allowsCommands, notes } = context
+  const { label, address, notes } = context
   const http = urlOf(label === 'check_https' ? 'https' : 'http', formatAddress(address), path)
-  if (/^https?:\/\//.test(http) && URL.canParse(http)) {
-    return { http, ...httpOptionsOf(settingOf, { http, address, allowsCommands }, notes) }
-  }
+  if (/^https?:\/\//.test(http) && URL.canParse(http)) return withRequestOptions({ http }, context)
   // The value may contain credentials, so it is not quoted.
   notes.push(`ignored: SERVICE_${label.toUpperCase()} is neither a path nor a URL`)
   return undefined
@@ -136,6 +131,11 @@ function parseTcpLabel(tcp: string): CheckOptions | undefined {
   if (tcp === 'false') return undefined
   // As with Consul, any other value that is not an address means true.
   return { tcp: parseAddress(tcp.startsWith(':') ? `127.0.0.1${tcp}` : tcp) === undefined ? 'true' : tcp }
+}
+
+function parseGrpcLabel(grpc: string, context: LabelContext): CheckOptions | undefined {
+  const check = grpc === 'false' ? undefined : validCheck(context.label, () => ({ grpc }), context)
+  return check && withRequestOptions(check, context)
 }
 
 function parseCommandLabel(
@@ -150,16 +150,9 @@ function parseCommandLabel(
   return undefined
 }
 
-/** Reads the HTTP options. An invalid option is dropped, but the check stays, and fails if it needed that option. */
-function httpOptionsOf(
-  settingOf: (key: string) => string | undefined,
-  {
-    http,
-    address,
-    allowsCommands,
-  }: { readonly http: string; readonly address: HostPort; readonly allowsCommands: boolean },
-  notes: string[],
-): HttpCheckOptions {
+/** Adds the options of an HTTP or gRPC request. An invalid option is dropped, but the check stays, and fails if it needed that option. */
+function withRequestOptions(check: CheckOptions, context: LabelContext): CheckOptions {
+  const { settingOf, allowsCommands } = context
   const method = (text: string): HttpCheckOptions => {
     // A container also chooses the URL, so it must not be able to make the agent send modifying requests.
     if (allowsCommands || /^(get|head|options)$/i.test(text)) return { method: text }
@@ -178,20 +171,29 @@ function httpOptionsOf(
       throw badSettingsError('expected the certificate itself, in PEM: containers cannot name files of this machine')
     },
   }
-  let options: HttpCheckOptions = {}
-  for (const [key, read] of Object.entries(readers)) {
-    const text = settingOf(key)
-    if (text === undefined) continue
-    try {
-      const extended = { ...options, ...read(text) }
-      resolveHttpTarget(http, extended, address)
-      options = extended
-    } catch (error) {
-      if (!(error instanceof RegisterError)) throw error
-      notes.push(`ignored: SERVICE_${key.toUpperCase()}: ${error.message}`)
-    }
+  let options = check
+  for (const [label, read] of Object.entries(readers)) {
+    const text = settingOf(label)
+    if (text !== undefined) options = validCheck(label, () => ({ ...options, ...read(text) }), context) ?? options
   }
   return options
+}
+
+/** Returns the check that `build` makes of a label. If it is not valid, notes why and returns undefined. */
+function validCheck(
+  label: string,
+  build: () => CheckOptions,
+  { address, notes }: LabelContext,
+): CheckOptions | undefined {
+  try {
+    const check = build()
+    resolveTarget(check, address)
+    return check
+  } catch (error) {
+    if (!(error instanceof RegisterError)) throw error
+    notes.push(`ignored: SERVICE_${label.toUpperCase()}: ${error.message}`)
+    return undefined
+  }
 }
 
 function badSettingsError(why: string): RegisterError {

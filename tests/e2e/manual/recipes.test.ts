@@ -65,8 +65,8 @@ test('a new command with a new feature level compiles, and a cluster of three ap
 test('the compiler points to every place that a new kind of health check needs', async () => {
   const { insertBefore, filesWithErrors } = await copySources()
   const kinds = 'src/agents/register/checks/kinds.ts'
-  await insertBefore(kinds, '  readonly cmd?: string', 'readonly grpc?: string')
-  await insertBefore(kinds, '  readonly http: HttpTarget', "readonly grpc: { readonly kind: 'grpc' }")
+  await insertBefore(kinds, '  readonly cmd?: string', 'readonly redis?: string')
+  await insertBefore(kinds, '  readonly http: HttpTarget', "readonly redis: { readonly kind: 'redis' }")
   expect(await filesWithErrors()).toEqual([
     kinds,
     'src/agents/register/services-file.ts',

@@ -7,11 +7,10 @@
 
 import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
-import https, { type RequestOptions } from 'node:https'
-import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
+import https from 'node:https'
 import { dnsCache } from '../../../platform/dns-cache.ts'
-import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
-import { verifyingOptions } from '../../../platform/tls-trust.ts'
+import { publicReason } from '../../../platform/public-reason.ts'
+import { failureOf, tlsOf } from './connection.ts'
 import type { HttpTarget } from './http-target.ts'
 import type { CheckResult } from './result.ts'
 
@@ -49,12 +48,6 @@ async function fetchStatus(target: HttpTarget, signal: AbortSignal): Promise<num
   }
 }
 
-function tlsOf({ serverName, ca, skipVerify }: HttpTarget): RequestOptions {
-  const name = serverName === undefined ? {} : { servername: serverName }
-  if (skipVerify === true) return { ...name, rejectUnauthorized: false }
-  return { ...name, ...verifyingOptions({ ca }) }
-}
-
 /** Reads and discards the body. Errors are ignored, since only the status code counts. */
 function skipBody(response: IncomingMessage): Promise<void> {
   return new Promise((done) => {
@@ -65,12 +58,4 @@ function skipBody(response: IncomingMessage): Promise<void> {
       if (bytes > BODY_BYTES_MAX) response.destroy()
     })
   })
-}
-
-function failureOf(error: unknown, timedOut: boolean): Diagnosis {
-  if (timedOut) return { reason: publicReason`no answer in time` }
-  if (!isUnknownCa(error)) return diagnosisOf(error)
-  return {
-    reason: publicReason`its certificate is signed by an unknown CA: give that CA with --check-ca, or as the check's ca`,
-  }
 }

@@ -4,15 +4,14 @@
  * Error messages never quote a URL, a header value or a login, since any of them may contain a secret.
  */
 
-import { X509Certificate } from 'node:crypto'
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
 import { formatAddress, type HostPort } from '../../../catalog/names.ts'
-import { readTextFile } from '../../../platform/text-file.ts'
 import { badCheckError } from './errors.ts'
+import { resolveTlsOptions, TLS_OPTIONS, type TlsCheckOptions, type TlsTarget, wantsTls } from './tls-options.ts'
 
 /** The options of an HTTP check other than its URL. With `serverName`, `ca` or `skipVerify`, a bare path is requested over HTTPS. */
-export interface HttpCheckOptions {
+export interface HttpCheckOptions extends TlsCheckOptions {
   /** Default: `GET`. */
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
@@ -20,16 +19,10 @@ export interface HttpCheckOptions {
   readonly user?: string
   /** The status codes that pass, such as `204` or `200-299,401`. Default: 2xx and 3xx. 429 is a warning unless it is listed. */
   readonly status?: string | number
-  /** The name that the certificate must have. It is also sent as `Host`. */
-  readonly serverName?: string
-  /** The CA that signed the certificate: a file, or the PEM text itself. */
-  readonly ca?: string
-  /** Accepts any certificate. */
-  readonly skipVerify?: boolean
 }
 
 /** A validated HTTP check. Options that were not given are omitted. */
-export interface HttpTarget {
+export interface HttpTarget extends TlsTarget {
   readonly kind: 'http'
   /** The URL as the user wrote it. Credentials in it are also in `headers`. */
   readonly url: string
@@ -38,38 +31,19 @@ export interface HttpTarget {
   readonly headers?: Readonly<Record<string, string>>
   /** Inclusive ranges of status codes that pass. */
   readonly statuses?: readonly (readonly [number, number])[]
-  readonly serverName?: string
-  /** PEM. */
-  readonly ca?: string
-  readonly skipVerify?: true
 }
 
-export const HTTP_OPTIONS: readonly (keyof HttpCheckOptions)[] = [
-  'method',
-  'headers',
-  'user',
-  'status',
-  'serverName',
-  'ca',
-  'skipVerify',
-]
-
-export const PEM_START = '-----BEGIN CERTIFICATE-----'
+export const HTTP_OPTIONS: readonly (keyof HttpCheckOptions)[] = ['method', 'headers', 'user', 'status', ...TLS_OPTIONS]
 
 /** @param http A URL, or a path at the instance's own address. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
 export function resolveHttpTarget(http: string, options: HttpCheckOptions, instanceAddress: HostPort): HttpTarget {
-  const { method, status, serverName, ca, skipVerify = false } = options
-  const wantsTls = serverName !== undefined || ca !== undefined || skipVerify
-  const url = http.startsWith('/') ? `${wantsTls ? 'https' : 'http'}://${formatAddress(instanceAddress)}${http}` : http
+  const { method, status } = options
+  const scheme = wantsTls(options) ? 'https' : 'http'
+  const url = http.startsWith('/') ? `${scheme}://${formatAddress(instanceAddress)}${http}` : http
   const parsed = /^https?:\/\//.test(url) ? URL.parse(url) : null
   if (parsed === null) throw badCheckError('the target of an HTTP check is neither a URL nor a path')
-  if (wantsTls && parsed.protocol === 'http:') {
+  if (wantsTls(options) && parsed.protocol === 'http:') {
     throw badCheckError('a server name, a CA or skipping verification needs a check with https://')
-  }
-  if (skipVerify && ca !== undefined)
-    throw badCheckError('a check cannot both have a CA and skip verification: choose one')
-  if (serverName !== undefined && !/^(?![\d.]+$)[\w.-]+$/.test(serverName)) {
-    throw badCheckError('the server name of a check must be a host name, without a port')
   }
   if (method !== undefined && !/^(?!connect$)[a-z-]+$/i.test(method)) {
     throw badCheckError('the method of a check is not valid: expected one such as GET, HEAD or POST')
@@ -81,9 +55,7 @@ export function resolveHttpTarget(http: string, options: HttpCheckOptions, insta
     ...(method === undefined ? {} : { method: method.toUpperCase() }),
     ...(Object.keys(headers).length === 0 ? {} : { headers }),
     ...(status === undefined ? {} : { statuses: statusesOf(String(status)) }),
-    ...(serverName === undefined ? {} : { serverName }),
-    ...(ca === undefined ? {} : { ca: pemOf(ca) }),
-    ...(skipVerify ? { skipVerify } : {}),
+    ...resolveTlsOptions(options),
   }
 }
 
@@ -100,7 +72,8 @@ export function parseHeaderLines(lines: readonly string[]): Readonly<Record<stri
   return Object.fromEntries(headers)
 }
 
-function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly<Record<string, string>> {
+/** Validates headers, and returns them with names in lower case. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function resolveHeaders(headers: HttpCheckOptions['headers'] = {}): ReadonlyMap<string, string> {
   const all = new Map<string, string>()
   for (const [name, value] of Object.entries(headers)) {
     try {
@@ -111,6 +84,11 @@ function headersOf({ headers = {}, user }: HttpCheckOptions, url: URL): Readonly
     }
     all.set(name.toLowerCase(), value)
   }
+  return all
+}
+
+function headersOf({ headers, user }: HttpCheckOptions, url: URL): Readonly<Record<string, string>> {
+  const all = resolveHeaders(headers)
   const inUrl = url.username + url.password === '' ? undefined : percentDecoded(`${url.username}:${url.password}`)
   const [login, ...more] = [user, inUrl].filter((each) => each !== undefined)
   if (login === undefined) return Object.fromEntries(all)
@@ -129,18 +107,4 @@ function statusesOf(text: string): readonly (readonly [number, number])[] {
       `the status of a check is "${text}": expected numbers from 200 to 599, as in 204 or 200-299,401`,
     )
   })
-}
-
-function pemOf(ca: string): string {
-  const isText = ca.includes('-----BEGIN')
-  try {
-    const text = (isText ? ca : readTextFile(ca)).replace(/\r\n?/g, '\n')
-    // Validate the PEM. TLS would accept a file without a certificate, and then trust no server.
-    new X509Certificate(text)
-    return text
-  } catch (error) {
-    const isUnreadable = !String((error as NodeJS.ErrnoException).code).startsWith('ERR_OSSL')
-    const why = isUnreadable ? (error as Error).message : `expected PEM, which has the line ${PEM_START}`
-    throw badCheckError(`cannot read the CA of a check${isText ? '' : ` from "${ca}"`}: ${why}`)
-  }
 }

@@ -6,12 +6,15 @@
  */
 import { formatAddress, type HostPort, parseAddress } from '../../../catalog/names.ts'
 import { REASON_CHARS_MAX } from '../../../catalog/record.ts'
+import { diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
 import { checkCommand } from './command-check.ts'
 import { badCheckError } from './errors.ts'
+import { type GrpcTarget, resolveGrpcTarget, splitGrpcTarget } from './grpc-target.ts'
 import { checkHttp } from './http-check.ts'
 import { HTTP_OPTIONS, type HttpCheckOptions, type HttpTarget, resolveHttpTarget } from './http-target.ts'
 import type { CheckResult } from './result.ts'
 import { checkTcp } from './tcp-check.ts'
+import { TLS_OPTIONS } from './tls-options.ts'
 
 /** The option that selects each kind, as users write it. */
 export interface KindOptions {
@@ -19,6 +22,8 @@ export interface KindOptions {
   readonly http?: string
   /** `host:port`, or `true` or empty for the instance's address. Passes if the connection is accepted. */
   readonly tcp?: string | boolean
+  /** `host:port/service` with either part optional, or `true` for the whole server at the instance's address. Passes on `SERVING`. */
+  readonly grpc?: string | boolean
   /** A shell command. Passes with exit status 0. */
   readonly cmd?: string
 }
@@ -28,6 +33,7 @@ export type CheckKind = keyof KindOptions
 interface Targets {
   readonly http: HttpTarget
   readonly tcp: { readonly kind: 'tcp' } & HostPort
+  readonly grpc: GrpcTarget
   readonly cmd: { readonly kind: 'cmd'; readonly command: string }
 }
 
@@ -37,6 +43,8 @@ export type CheckTarget = Targets[CheckKind]
 interface KindRow<Value, Target> {
   /** The spellings that `--check` accepts, for help texts and errors. */
   readonly forms: readonly string[]
+  /** The further options that a check of this kind may have. */
+  readonly options: readonly (keyof HttpCheckOptions)[]
   /** Returns the option's value for the text of `--check`, or undefined if the text is of another kind. */
   parse(text: string): Value | undefined
   /** Whether the value names no address, so that the probe goes to the instance's own. */
@@ -52,6 +60,7 @@ interface KindRow<Value, Target> {
 const KINDS: { readonly [Kind in CheckKind]: KindRow<Required<KindOptions>[Kind], Targets[Kind]> } = {
   http: {
     forms: ['http://…', 'https://…', '/path'],
+    options: HTTP_OPTIONS,
     parse: (text) => (/^(https?:\/\/|\/)/.test(text) ? text : undefined),
     usesInstanceAddress: (http) => http.startsWith('/'),
     resolve: (http, instanceAddress, options) => resolveHttpTarget(http, options, instanceAddress),
@@ -63,6 +72,7 @@ const KINDS: { readonly [Kind in CheckKind]: KindRow<Required<KindOptions>[Kind]
   },
   tcp: {
     forms: ['tcp', 'tcp://HOST:PORT'],
+    options: [],
     parse: (text) => text === 'tcp' || textAfter('tcp://', text),
     usesInstanceAddress: (tcp) => tcp === true || tcp === '' || tcp === 'true',
     resolve(tcp, { host, port }) {
@@ -74,8 +84,31 @@ const KINDS: { readonly [Kind in CheckKind]: KindRow<Required<KindOptions>[Kind]
     describe: (target) => `tcp://${formatAddress(target)}`,
     probe: ({ host, port }, signal) => checkTcp(host, port, signal),
   },
+  grpc: {
+    forms: ['grpc', 'grpc/SERVICE', 'grpc://HOST:PORT'],
+    options: ['headers', ...TLS_OPTIONS],
+    parse: (text) =>
+      text === 'grpc' || (text.startsWith('grpc/') ? textAfter('grpc', text) : textAfter('grpc://', text)),
+    usesInstanceAddress: (grpc) => splitGrpcTarget(grpc).address === '',
+    resolve: (grpc, instanceAddress, options) => resolveGrpcTarget(grpc, options, instanceAddress),
+    describe(target) {
+      const path = target.service === '' ? '' : `/${target.service}`
+      return `grpc://${formatAddress(target)}${path}`.slice(0, REASON_CHARS_MAX)
+    },
+    // Loaded on first use, so that other commands start without HTTP/2 and protobuf. That fails if an upgrade has replaced the files.
+    probe: (target, signal) =>
+      import('./grpc-check.ts').then(
+        ({ checkGrpc }) => checkGrpc(target, signal),
+        (error) => ({
+          ...diagnosisOf(error),
+          status: 'critical',
+          reason: publicReason`cannot load the gRPC check: restart the agent`,
+        }),
+      ),
+  },
   cmd: {
     forms: ['cmd:COMMAND'],
+    options: [],
     parse: (text) => textAfter('cmd:', text),
     usesInstanceAddress: () => false,
     resolve(command) {
@@ -118,8 +151,8 @@ export function resolveTarget(options: KindOptions & HttpCheckOptions, instanceA
   const [kind, ...others] = kindsIn(options)
   if (kind === undefined || others.length > 0)
     throw badCheckError(`a check needs exactly one of ${phrase(KIND_NAMES, 'and')}`)
-  const stray = kind === 'http' ? undefined : HTTP_OPTIONS.find((name) => options[name] !== undefined)
-  if (stray !== undefined) throw badCheckError(`"${stray}" is for HTTP checks, and this check is not one`)
+  const stray = HTTP_OPTIONS.find((name) => options[name] !== undefined && !KINDS[kind].options.includes(name))
+  if (stray !== undefined) throw badCheckError(`"${stray}" is for HTTP checks, and a ${kind} check does not take it`)
   return rowOf(kind).resolve(options[kind], instanceAddress, options)
 }
 
