@@ -1,14 +1,21 @@
 /**
- * Results of real clients as a table.
+ * Results of real clients as tables.
  *
  * Owns: the words beside what passed. Leaves to others: which tests passed (`tests/clients/`), the page (`clients-matrix.ts`).
  */
-import { CLIENTS, type ClientName, type Result, SETUPS } from '../tests/clients/results.ts'
+import {
+  CLIENTS,
+  type ClientName,
+  type Result,
+  SECURE_CLIENTS,
+  SETUPS,
+  type SecureClientName,
+} from '../tests/clients/results.ts'
 
 /** Where each comes from, and what is tried. */
 const ABOUT: Readonly<Record<ClientName, { readonly source: string; readonly what: string }>> = {
   etcdctl: {
-    source: 'Debian `etcd-client`, `ETCDCTL_API=2`; stands for the Go client',
+    source: 'Debian `etcd-client`, `ETCDCTL_API=2`',
     what: 'every v2 command and output format, users, roles and passwords: output, errors and exit status equal to those on etcd 3.4',
   },
   'python-etcd': {
@@ -27,16 +34,56 @@ const ABOUT: Readonly<Record<ClientName, { readonly source: string; readonly wha
   },
 }
 
-/** The table, a row for each client. What did not pass is shown as such. */
+/** How each reaches the cluster, and what is tried. */
+const ABOUT_SECURE: Readonly<Record<SecureClientName, { readonly through: string; readonly what: string }>> = {
+  'grpc-go': {
+    through: '`muster ambassador --http`',
+    what: "gRPC's interoperability tests of calls, streams, metadata, statuses, deadlines and cancellation; its health service with `--check grpc`",
+  },
+  'consul/api': {
+    through: 'a member',
+    what: 'catalog, health of a service, keys, blocking queries for both, refusals',
+  },
+  'go-kit': {
+    through: 'a local proxy',
+    what: 'the instancer of `sd/consul`: tags, instances that come and go',
+  },
+  viper: {
+    through: 'a local proxy',
+    what: 'the remote providers `consul` and `etcd`: reading and watching a document',
+  },
+  'etcd client/v2': {
+    through: 'the members, with the token as its password',
+    what: 'list of members, keys, directories, compare-and-swap, TTL and refresh, watch, refusals',
+  },
+}
+
+/** The tables, a row for each client. What did not pass is shown as such. */
 export function renderClientsMatrix(results: readonly Result[]): string {
-  const rows = CLIENTS.map((client) => {
-    const own = results.filter((result) => result.client === client)
-    const versions = [...new Set(own.map(({ version }) => version))].join(', ')
-    const cells = SETUPS.map((setup) => (own.some((result) => result.setup === setup) ? '✓' : 'failed, or did not run'))
-    const { source, what } = ABOUT[client]
-    return `| ${[`${client} ${versions}`, source, what, ...cells].join(' | ')} |\n`
-  })
-  const head =
-    '| Client | From | What | One member | Three members | TLS, one | TLS, three | Auth |\n|---|---|---|---|---|---|---|---|\n'
-  return head + rows.join('')
+  const titleOf = (client: Result['client']): string => {
+    const versions = new Set(results.filter((result) => result.client === client).map(({ version }) => version))
+    return `${client} ${[...versions].join(', ')}`
+  }
+  const markOf = (client: Result['client'], setup: Result['setup']): string =>
+    results.some((result) => result.client === client && result.setup === setup) ? '✓' : 'failed, or did not run'
+  const matrix = table(
+    ['Client', 'From', 'What', 'One member', 'Three members', 'TLS, one', 'TLS, three', 'Auth'],
+    CLIENTS.map((client) => {
+      const { source, what } = ABOUT[client]
+      return [titleOf(client), source, what, ...SETUPS.map((setup) => markOf(client, setup))]
+    }),
+  )
+  const secure = table(
+    ['Client', 'Talks to', 'What', 'Passed'],
+    SECURE_CLIENTS.map((client) => {
+      const { through, what } = ABOUT_SECURE[client]
+      return [titleOf(client), through, what, markOf(client, 'tokens')]
+    }),
+  )
+  return `${matrix}\nThese libraries run against three members from \`muster init\`, with TLS and a service's token:\n\n${secure}`
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`
+  return `${line(head)}${'|---'.repeat(head.length)}|\n${rows.map(line).join('')}`
 }

@@ -16,11 +16,15 @@ export type Setup = (typeof SETUPS)[number]
 export const CLIENTS = ['etcdctl', 'python-etcd', 'node-etcd', 'Patroni'] as const
 export type ClientName = (typeof CLIENTS)[number]
 
+/** Rows of the second table. These clients run in one setup, `tokens`: three members from `muster init`, and a service's token. */
+export const SECURE_CLIENTS = ['grpc-go', 'consul/api', 'go-kit', 'viper', 'etcd client/v2'] as const
+export type SecureClientName = (typeof SECURE_CLIENTS)[number]
+
 export interface Result {
-  readonly client: ClientName
+  readonly client: ClientName | SecureClientName
   /** As the client says it. */
   readonly version: string
-  readonly setup: Setup
+  readonly setup: Setup | 'tokens'
 }
 
 /** Notes that everything held, once the running test is over and has passed. */
@@ -29,6 +33,6 @@ export function noteWhenPassed(result: Result): void {
   if (folder === undefined) return
   onTestFinished(({ task }) => {
     if (task.result?.state !== 'pass') return
-    writeFileSync(join(folder, `${result.client}.${result.setup}.json`), JSON.stringify(result))
+    writeFileSync(join(folder, `${encodeURIComponent(result.client)}.${result.setup}.json`), JSON.stringify(result))
   })
 }
