@@ -43,7 +43,7 @@ test.skipIf(!isInstalled('go'))(
 test('the Go code and the commands for it in docs/programs.md are taken from the example', () => {
   const unindented = (text: string): string => text.replace(/^\t+/gm, '')
   const example = ['billing/main.go', 'shop/main.go', 'README.md'].map((file) => read(`examples/go-grpc/${file}`))
-  const [part] = /^## Go and gRPC$.*?^## /ms.exec(read('docs/programs.md'))
+  const [part] = /^## Go$.*?^## /ms.exec(read('docs/programs.md'))
   const blocks = [...part.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, block]) => block)
   expect(blocks).toHaveLength(4)
   for (const block of blocks) expect(unindented(example.join('\n'))).toContain(unindented(block))
