@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import { resetSocket } from './relay.ts'
-import { AmbassadorError, type ListenerSettings } from './settings.ts'
+import { ALL_SERVICES, AmbassadorError, type ListenerSettings } from './settings.ts'
 
 export interface Forwarder {
   /** @param consumer A paused socket that has an error listener. */
@@ -46,7 +46,7 @@ export class Listener {
     try {
       await new Promise<void>((done, failed) => this.#server.once('error', failed).listen(listen, done))
     } catch (error) {
-      const message = `cannot listen for ${service === undefined ? 'all services' : `"${service}"`}: ${messageOf(error)}`
+      const message = `cannot listen for "${service ?? ALL_SERVICES}": ${messageOf(error)}`
       throw new AmbassadorError('MUSTER_AMBASSADOR_LISTEN', message, error)
     }
     this.#server.on('error', (error) => this.#log.warn({ err: error, service }, 'cannot accept a connection'))

@@ -30,6 +30,9 @@ export interface ListenerSettings {
   readonly listen: ListenAddress
 }
 
+/** Stands for the service of a port that serves all, in messages and metrics. */
+export const ALL_SERVICES = '*'
+
 /** The load-balancing algorithm: weighted round robin, or least connections. */
 export type BalanceAlgorithm = 'round-robin' | 'least'
 

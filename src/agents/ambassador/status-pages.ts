@@ -6,10 +6,7 @@ import { indentedJson, serveStatus } from '../status-server.ts'
 import type { Ambassador } from './ambassador.ts'
 import type { Balancer } from './balancer.ts'
 import type { Listener } from './listener.ts'
-import { AmbassadorError, type ListenAddress } from './settings.ts'
-
-/** Stands for the service of a port that serves all. */
-const ALL_SERVICES = '*'
+import { ALL_SERVICES, AmbassadorError, type ListenAddress } from './settings.ts'
 
 /** @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN` */
 export function serveAmbassadorStatus(

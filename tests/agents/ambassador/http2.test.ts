@@ -9,10 +9,11 @@ import { deadPort } from '../../support/tcp-proxy.ts'
 import { at, isHeldUp, openAmbassador, serve } from './http-rig.ts'
 
 const GRPC = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
+const LENIENT = { strictSingleValueFields: false, maxHeaderListPairs: 1000 }
 
 /** Without `onStream`, the test gets each stream from `next`. */
 async function instance(id, onStream = () => {}) {
-  const server = createServer().on('stream', (stream) => onStream(stream.on('error', () => {})))
+  const server = createServer(LENIENT).on('stream', (stream) => onStream(stream.on('error', () => {})))
   return { ...(await serve(id, server)), next: () => once(server, 'stream') }
 }
 const echo = (id) =>
@@ -24,7 +25,7 @@ const echo = (id) =>
 
 async function open(instances, options) {
   const rig = await openAmbassador(instances, options)
-  const session = connect(`http://127.0.0.1:${rig.port}`).on('error', () => {})
+  const session = connect(`http://127.0.0.1:${rig.port}`, LENIENT).on('error', () => {})
   onTestFinished(() => session.destroy())
   const start = (headers = GRPC) => session.request(headers).on('error', () => {})
   return { ...rig, session, start, call: (body = '') => text(start().end(body)) }
@@ -40,10 +41,12 @@ test('calls on one connection go to each instance in turn, over one connection t
 
 test('headers, repeated headers and trailers pass', async () => {
   const a = await instance('a')
-  const request = (await open([a])).start({ ...GRPC, ':path': '/Bill/Add', tag: ['1', '2'] }).end()
+  const request = (await open([a]))
+    .start({ ...GRPC, ':path': '/Bill/Add', authorization: ['1', '2'], many: Array(200).fill('x') })
+    .end()
   const [stream, headers, , rawHeaders] = await a.next()
   expect(headers).toMatchObject({ ...GRPC, ':path': '/Bill/Add', via: '2 muster' })
-  expect(rawHeaders.join()).toContain('tag,1,tag,2')
+  expect(rawHeaders.join()).toContain('authorization,1,authorization,2')
   stream.respond({ kind: 'x' }, { waitForTrailers: true })
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0', cost: ['3', '4'] })).end('done')
   const [[response], [, , trailers], body] = await Promise.all([
@@ -82,6 +85,14 @@ test('a stream that the instance refuses is refused to the consumer, which may r
   const request = (await open([a])).start().end('x')
   await closed(request)
   expect(request.rstCode).toBe(constants.NGHTTP2_REFUSED_STREAM)
+})
+
+test('a call that the instance cancels is cancelled, and does not count against the instance', async () => {
+  const a = await instance('a', (stream) => stream.close(constants.NGHTTP2_CANCEL))
+  const { start, balancer } = await open([a])
+  const request = start().end('x')
+  await closed(request)
+  expect([request.rstCode, balancer.listedBackends[0].failureCount]).toEqual([constants.NGHTTP2_CANCEL, 0])
 })
 
 test('an instance that says GOAWAY gets a new connection', async () => {

@@ -15,6 +15,8 @@ export const HEADER_BYTES_MAX = 64 * 1024
 export const SESSION_OPTIONS = {
   // In MiB. With the default of 10, a few hundred streams that wait for a slow reader would make a session refuse all others.
   maxSessionMemory: 1024,
+  // The size of the headers is the limit, not their number.
+  maxHeaderListPairs: HEADER_BYTES_MAX,
   // Whether a header may be repeated is for the two ends to decide.
   strictSingleValueFields: false,
 } as const

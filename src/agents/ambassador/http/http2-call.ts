@@ -15,7 +15,7 @@ import type { InstanceConnections } from './connections.ts'
 import { canRetry } from './retries.ts'
 import type { HttpCall, Refusal } from './router.ts'
 
-const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = constants
+const { NGHTTP2_CANCEL, NGHTTP2_FLAG_END_STREAM, NGHTTP2_NO_ERROR, NGHTTP2_REFUSED_STREAM } = constants
 /** A session is replaced well before it runs out of stream ids, at 2 ** 31. */
 const STREAM_ID_MAX = 2 ** 30
 const GRPC_UNAVAILABLE = '14'
@@ -75,8 +75,7 @@ export class Http2Call implements HttpCall {
   }
 
   cut(): void {
-    // Unlike `close`, this cancels the stream without first ending its body, which would then look complete.
-    if (this.#instance !== undefined) addAbortSignal(AbortSignal.abort(), this.#instance)
+    if (this.#instance !== undefined) cancel(this.#instance)
   }
 
   refuse({ status, message }: Refusal): void {
@@ -95,6 +94,7 @@ export class Http2Call implements HttpCall {
   /** Resolves when the stream to the instance has closed. @returns The error, if the consumer has no response yet. */
   async #exchange(instance: ClientHttp2Stream, hasBody: boolean): Promise<Error | undefined> {
     const { consumer } = this
+    const { session } = instance
     let error: Error | undefined
     if (hasBody) pipeBody(consumer, instance)
     instance.on('response', (_headers, flags, rawHeaders) => this.#respond(instance, flags, rawHeaders))
@@ -106,7 +106,9 @@ export class Http2Call implements HttpCall {
     })
     await new Promise((done) => instance.once('close', done))
     consumer.unpipe()
-    if (consumer.headersSent) this.#finishResponse(instance)
+    // A gRPC server cancels a call at its deadline. That is its answer, and no failure of the instance.
+    if (instance.rstCode === NGHTTP2_CANCEL && error === undefined && !session?.destroyed) cancel(consumer)
+    else if (consumer.headersSent) this.#finishResponse(instance)
     else if (instance.rstCode !== NGHTTP2_REFUSED_STREAM) this.#arrivals += 1
     // The instance did nothing, but the body is gone. The consumer still has it, and repeats a refused stream by itself.
     else if (hasBody) consumer.close(NGHTTP2_REFUSED_STREAM)
@@ -145,6 +147,11 @@ export class Http2Call implements HttpCall {
   }
 }
 
+/** Unlike `close`, this does not first end the stream's body, which would then look complete. */
+function cancel(stream: Http2Stream): void {
+  addAbortSignal(AbortSignal.abort(), stream)
+}
+
 /** A stream also emits `end` after a reset, which is not the end of its body. */
 function pipeBody(from: Http2Stream, to: Http2Stream): void {
   const end = (): void => {
@@ -160,7 +167,9 @@ function byName(raw: readonly string[]): Headers {
   for (let at = 0; at < raw.length; at += 2) {
     const name = raw[at] as string
     const value = raw[at + 1] as string
-    headers[name] = headers[name] === undefined ? value : [headers[name], value].flat()
+    const known = headers[name]
+    if (Array.isArray(known)) known.push(value)
+    else headers[name] = known === undefined ? value : [known, value]
   }
   return headers
 }
