@@ -8,6 +8,7 @@
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Caller } from '../access/caller.ts'
+import { UNCONFIRMED_HEADERS } from '../access/denial.ts'
 import type { Guard } from '../access/guard.ts'
 import { type AccessDenial, rejectionOf } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
@@ -36,6 +37,11 @@ export interface QueryDependencies {
 
 /** The data that a query reads: a catalog listing or a range of keys. */
 export interface QuerySubject {
+  /**
+   * Whether a member that cannot confirm a denial still responds from its own records. The response is then as stale as any other: a new
+   * permission is missing from it just as a new key would be.
+   */
+  readonly allowsStaleDenial?: boolean
   /** Resolves once the subject's views reflect everything that this member has applied. */
   sync?(): Promise<void>
   viewOf(caller: Caller): SubjectView
@@ -64,6 +70,13 @@ export interface QueryResult extends BodyKey {
   readonly render: RenderBody
   /** Returns the status and headers for a body of this size. */
   headOf(bodyBytes: number): ResponseHead
+}
+
+interface ResultState {
+  readonly index: number
+  readonly isFresh: boolean
+  /** The caller is denied by records that may be outdated. A proxy then asks the other members first. */
+  readonly isUnconfirmed: boolean
 }
 
 export const JSON_HEAD: ResponseHead = { status: 200, headers: ['Content-Type', 'application/json'] }
@@ -112,8 +125,10 @@ export async function serveQuery(
     view = await currentView()
   }
   // The permission may have just been granted through another member.
+  let isUnconfirmed = false
   if (!isFresh && view.isDenied) {
-    await guard.admitAfterCatchUp(request)
+    if (subject.allowsStaleDenial) isUnconfirmed = !(await guard.catchUp())
+    else await guard.admitAfterCatchUp(request)
     view = await currentView()
   }
 
@@ -121,7 +136,7 @@ export async function serveQuery(
     const changedAt = indexNow()
     // Another member may have returned a later index for the same result. Clients start over if the index goes backwards.
     const index = query.index > store.storeIndex ? changedAt : Math.max(changedAt, query.index)
-    if (await send(deps, view, { index, isFresh }, reply)) return
+    if (await send(deps, view, { index, isFresh, isUnconfirmed }, reply)) return
     view = await currentView()
   }
   throw new HttpError(429, 'your rights keep changing while the answer is rendered: retry later')
@@ -131,7 +146,7 @@ export async function serveQuery(
 function send(
   { member, bodies }: QueryDependencies,
   { result: resultOf, isAuthorized }: AuthorizedView,
-  { index, isFresh }: { readonly index: number; readonly isFresh: boolean },
+  { index, isFresh, isUnconfirmed }: ResultState,
   reply: FastifyReply,
 ): Promise<boolean> {
   const result = resultOf()
@@ -141,6 +156,7 @@ function send(
     // Go's client fails without these two.
     ...['X-Consul-Knownleader', `${member.leader() !== undefined && !member.freshness.isStale}`],
     ...['X-Consul-Lastcontact', `${isFresh ? 0 : member.freshness.ageMs}`],
+    ...(isUnconfirmed ? UNCONFIRMED_HEADERS : []),
   ]
   const headOf = (bodyBytes: number): ResponseHead => {
     const { status, headers } = result.headOf(bodyBytes)

@@ -64,7 +64,8 @@ export function keysSubject(
       }),
     }
   }
-  return { viewOf }
+  // Spring reads prefixes that its service may not, and would fail to start whenever the cluster has no leader.
+  return { viewOf, allowsStaleDenial: request.isPrefix }
 }
 
 /** As in Consul, the values of these parameters are ignored. `keys` takes precedence over `recurse`, and `recurse` over `raw`. */

@@ -81,7 +81,7 @@ test.each([
   ['right', 'PUT', '/v2/keys/services/web/a'],
   ['right', 'GET', '/v2/auth/users'],
   ['right', 'GET', '/v1/health/service/web?stale'],
-  ['right', 'GET', '/v1/kv/services/?recurse&stale'],
+  ['right', 'GET', '/v1/kv/services/web/a?stale'],
   ['right', 'GET', '/muster/v1/events?key=/services'],
   ['right', 'POST', '/mod/v2/lock/job?ttl=5'],
   ['right', 'POST', '/muster/v1/renew', { keys: ['/old', '/new'], ttl: 5 }],
@@ -94,6 +94,18 @@ test.each([
   const lagging = await follower.send(logins[login], ...request)
   await lagging.body.cancel()
   expect(lagging.status).toBe(200)
+})
+
+test('without a leader a prefix that a known user may not read looks empty, and is marked as stale and unconfirmed', async () => {
+  const { follower, logins } = await start()
+  const read = async (login) => {
+    const { status, headers } = await follower.send(logins[login], 'GET', '/v1/kv/services/?recurse&stale')
+    return [status, headers.get('x-consul-effective-consistency'), headers.get('x-muster-login')]
+  }
+  expect(await read('right')).toEqual([404, 'stale', 'unconfirmed'])
+  expect(await read('user')).toEqual([500, null, 'unconfirmed'])
+  follower.member.knowsLeader = true
+  expect(await read('right')).toEqual([200, 'stale', null])
 })
 
 test('a lagging member does not deny a new guest permission on the fast path, but user routes still return 401', async () => {
