@@ -13,6 +13,17 @@ test('a path grants a directory and its subtree, and a path that ends in * is ke
   })
 })
 
+test("a service may read its settings for every Spring profile, and no other service's", () => {
+  const [{ read, write }] = serviceAccess('shop').roles
+  expect(read.filter((path) => path.startsWith('/config'))).toEqual([
+    '/config/shop',
+    '/config/shop/*',
+    '/config/shop,*',
+  ])
+  expect(write.filter((path) => path.startsWith('/config'))).toEqual([])
+  expect(() => serviceAccess('shop,prod')).toThrow(/cannot name a service/)
+})
+
 test('accepts services as a list or as a map with extra roles, in YAML or JSON', () => {
   for (const text of ['services: [shop]', 'services:\r\n  shop:\r\n', '{"services": {"shop": {}}}'])
     expect(parseAccessFile(text)).toEqual(serviceAccess('shop'))

@@ -25,7 +25,9 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
     )
   const user = serviceUsername(name)
   const role = `service:${user}`
-  const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...permissionPatterns(user)]
+  // Spring Cloud Consul reads a profile's settings from `NAME,PROFILE`. No service has a comma in its name, so these are the service's own.
+  const settings = [...patternsOf(`/config/${name}`), `/config/${name},*`]
+  const read = [...patternsOf('/services'), ...settings, ...permissionPatterns(user)]
   const write = [...patternsOf(`/services/${name}`), ...permissionPatterns(user)]
   return { users: [{ user, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
 }

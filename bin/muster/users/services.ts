@@ -23,6 +23,7 @@ interface ServiceAccount {
 
 const ADD_HELP = `
 The user NAME may register below /services/NAME, find all services, read /config/NAME and join the rollout group NAME.
+It may also read /config/NAME,PROFILE, where Spring looks for the settings of a profile.
 The user and the group of production/api are called production.api. Run it again to get another token.
 No service may be below another: shop and shop/admin exclude each other.
 
