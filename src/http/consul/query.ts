@@ -11,17 +11,21 @@ import { parseFilters } from './filter.ts'
 
 export type FilterParam = 'tag' | 'passing' | 'filter' | 'recurse' | 'keys' | 'separator' | 'raw'
 
-export interface ConsulQuery {
-  /** In lower case. An instance must have all of these tags. */
-  readonly tags: readonly string[]
-  readonly isPassingOnly: boolean
-  readonly filter: InstanceFilter | undefined
+/** When a query wants its response, and how fresh. */
+export interface QueryTiming {
   /** The query blocks until there is a change after this index. 0 means that it does not block. */
   readonly index: number
   readonly waitMs: number
   readonly consistency: 'default' | 'stale' | 'consistent'
   /** From `max_stale`: the query fails if the data may be older than this. */
   readonly ageMsMax: number
+}
+
+export interface ConsulQuery extends QueryTiming {
+  /** In lower case. An instance must have all of these tags. */
+  readonly tags: readonly string[]
+  readonly isPassingOnly: boolean
+  readonly filter: InstanceFilter | undefined
   readonly isPretty: boolean
 }
 
@@ -64,18 +68,25 @@ export function parseConsulQuery(
       `there is no datacenter ${quote(dc)}: this one is "${datacenter}". --dns-datacenter gives it another name`,
     )
   }
+  return {
+    ...parseQueryTiming(params),
+    tags: params.getAll('tag').flatMap((tag) => (tag === '' ? [] : [tag.toLowerCase()])),
+    isPassingOnly: booleanParam(params, 'passing'),
+    filter: parseFilters(params.getAll('filter')),
+    isPretty: params.has('pretty'),
+  }
+}
+
+/** @throws HttpError */
+export function parseQueryTiming(params: URLSearchParams): QueryTiming {
   const index = params.get('index') || '0'
   if (!/^\d+$/.test(index))
     throw badRequestError(`index is ${quote(index)}: expected the X-Consul-Index of an earlier answer`)
   return {
-    tags: params.getAll('tag').flatMap((tag) => (tag === '' ? [] : [tag.toLowerCase()])),
-    isPassingOnly: booleanParam(params, 'passing'),
-    filter: parseFilters(params.getAll('filter')),
     index: Number(index),
     waitMs: Math.min(WAIT_MS.max, durationParamMs(params, 'wait') || WAIT_MS.fallback),
     consistency: consistencyOf(params),
     ageMsMax: durationParamMs(params, 'max_stale') || Number.POSITIVE_INFINITY,
-    isPretty: params.has('pretty'),
   }
 }
 

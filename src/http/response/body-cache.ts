@@ -28,20 +28,29 @@ export class BodyCache<Body> {
     return entry?.version === version ? entry.body : undefined
   }
 
+  /** Whether `store` would keep a body of this size. */
+  fits(resource: string, bytes: number): boolean {
+    return costOf(resource, bytes) <= this.#bytesMax * ENTRY_FRACTION_MAX
+  }
+
   store({ resource, version }: BodyKey, body: Body, bytes: number): void {
-    this.#drop(resource)
-    const cost = bytes + 2 * resource.length + ENTRY_OVERHEAD_BYTES
-    if (cost > this.#bytesMax * ENTRY_FRACTION_MAX) return
+    this.drop(resource)
+    if (!this.fits(resource, bytes)) return
+    const cost = costOf(resource, bytes)
     this.#entries.set(resource, { version, body, cost })
     this.#bytes += cost
     for (const oldest of this.#entries.keys()) {
       if (this.#bytes <= this.#bytesMax) return
-      this.#drop(oldest)
+      this.drop(oldest)
     }
   }
 
-  #drop(resource: string): void {
+  drop(resource: string): void {
     this.#bytes -= this.#entries.get(resource)?.cost ?? 0
     this.#entries.delete(resource)
   }
+}
+
+function costOf(resource: string, bytes: number): number {
+  return bytes + 2 * resource.length + ENTRY_OVERHEAD_BYTES
 }

@@ -11,7 +11,7 @@ import { MEMBERS_PATH } from '../../client/failover/fetch-identity.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { HangDetector } from './hang-detector.ts'
 import { type ProbeResult, probe } from './probe.ts'
-import type { ProxiedRequest, ProxyContext } from './proxied-request.ts'
+import type { ProxiedRequest, ProxyContext, ReadPolicy } from './proxied-request.ts'
 
 export interface FailoverOptions extends Pick<ClusterGuardClient, 'isGiven' | 'refresh'> {
   /** The cluster identity saved by an earlier run. */
@@ -62,10 +62,21 @@ export class Failover {
   }
 
   /** Starts a request, and tracks it until its response closes. */
-  run(request: ProxiedRequest, response: ServerResponse): void {
+  run(request: ProxiedRequest, response: ServerResponse, policy?: ReadPolicy): void {
     this.#requests.add(request)
     response.once('close', () => this.#requests.delete(request))
-    request.start(this.cluster)
+    request.start(this.cluster, policy)
+  }
+
+  /** Probes the members that are skipped after a failure. One that responds is used again at once, even if it has no leader. */
+  async probeSkipped(): Promise<void> {
+    const { endpoints } = this.#options
+    const skipped = endpoints.all.filter((url) => endpoints.isAvoided(url))
+    await Promise.all(
+      skipped.map(async (url) => {
+        if ((await this.#probe(url, '/version')) !== undefined) endpoints.markHealthy(url)
+      }),
+    )
   }
 
   stop(): void {

@@ -4,7 +4,7 @@
  * A write is never applied twice. Another member is tried only if no part of the request reached the first (no connection), if the first
  * could not confirm the login, or if the method is safe (GET, HEAD, OPTIONS).
  */
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
 import type { ClusterGuard } from '../../client/failover/cluster-guard.ts'
@@ -26,8 +26,29 @@ export function isWatchRequest({ method, url = '' }: IncomingMessage): boolean {
   return method === 'GET' && WATCH_URL.test(url)
 }
 
-/** The member did nothing, because it is cut off from the cluster and does not know this login. It still serves the logins that it knows. */
-class LoginUnconfirmedError extends Error {}
+/** The member changed nothing. It is cut off from the cluster, so it cannot tell whether this login or its permission is just too new. */
+export function isUnconfirmed(headers: IncomingHttpHeaders): boolean {
+  return headers['x-muster-login'] === 'unconfirmed'
+}
+
+/** Receives a copy of a response's body. */
+export interface BodyRecorder {
+  write(chunk: Buffer): void
+  /** Called once, also if the body is incomplete. */
+  close(): void
+}
+
+/** Takes over the decisions about a read that must outlast an outage. */
+export interface ReadPolicy {
+  /** Returns the path and query to send to the next member. */
+  nextTarget(): string
+  /** Whether a response goes to the client. Otherwise the next member is asked. */
+  accepts(status: number, headers: IncomingHttpHeaders): boolean
+  /** Called when a response begins to go to the client. */
+  onResponse(status: number, headers: IncomingHttpHeaders): BodyRecorder | undefined
+  /** No member is left to ask, and the client has received nothing. The policy calls `retry` or `giveUp`, now or later. */
+  onUnanswered(): void
+}
 
 /** The parts of the proxy that a request uses. */
 export interface ProxyContext {
@@ -49,6 +70,8 @@ export interface ProxyContext {
 }
 
 export class ProxiedRequest implements Dispatcher.DispatchHandler {
+  /** The `Authorization` header that the members get. */
+  readonly authorization: string | undefined
   readonly #context: ProxyContext
   readonly #request: IncomingMessage
   readonly #response: ServerResponse
@@ -61,9 +84,13 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
   #controller: Dispatcher.DispatchController | undefined
   /** Whether any bytes of the request may have reached the current member. */
   #isSent = false
+  /** Whether the current member's response is dropped. It is read to its end, which keeps the connection usable. */
+  #isDiscarding = false
   #isResponding = false
   #isDone = false
   #cluster: ClusterGuard | undefined
+  #policy: ReadPolicy | undefined
+  #recorder: BodyRecorder | undefined
   /**
    * undici's callbacks, deferred while a response with an unexpected cluster id is verified. The response is paused, so these are at most
    * one chunk and the end.
@@ -89,22 +116,31 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     this.#headers = requestHeaders(raw, request.socket.remoteAddress, body?.length ?? 0, context.proxyId)
     const defaultAuthorization = request.headers.authorization === undefined ? context.login?.() : undefined
     if (defaultAuthorization !== undefined) this.#headers.push('Authorization', defaultAuthorization)
+    this.authorization = request.headers.authorization ?? defaultAuthorization
     this.#isSafe = request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS'
   }
 
-  start(cluster: ClusterGuard): void {
+  start(cluster: ClusterGuard, policy?: ReadPolicy): void {
     this.#cluster = cluster
+    this.#policy = policy
     this.#response.on('close', () => {
       if (this.#isDone) return
       this.#finish('client_left')
       this.#controller?.abort(new Error('the client left'))
     })
-    if (this.#urls.length > 0) {
-      this.#tryNextMember()
-      return
-    }
-    this.#finish('no_endpoint')
-    sendMessage(this.#response, 503, [], 'httpproxy: zero endpoints currently available')
+    this.#tryNextMember()
+  }
+
+  /** For a `ReadPolicy`: asks the members again. */
+  retry(urls: readonly string[]): void {
+    this.#urls = urls
+    this.#urlIndex = -1
+    this.#tryNextMember()
+  }
+
+  /** For a `ReadPolicy`: no member will be asked again, and the policy ends the response. */
+  giveUp(): void {
+    this.#finish(this.#urls.length === 0 ? 'no_endpoint' : 'unreachable')
   }
 
   /** The member that this request is waiting on, if `failOverTo` could move it. Otherwise undefined. */
@@ -134,15 +170,19 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
   onResponseStart(
     controller: Dispatcher.DispatchController,
     status: number,
-    headers: Record<string, unknown>,
+    headers: IncomingHttpHeaders,
     statusText?: string,
   ): void {
     if (status < 200) return
-    if (headers['x-muster-login'] === 'unconfirmed' && this.#urlIndex + 1 < this.#urls.length)
-      return controller.abort(new LoginUnconfirmedError())
+    const isLastMember = this.#urlIndex + 1 === this.#urls.length
+    this.#isDiscarding = !(this.#policy?.accepts(status, headers) ?? (isLastMember || !isUnconfirmed(headers)))
+    if (this.#isDiscarding) return
     const raw = controller.rawHeaders
     const headerPairs = Array.isArray(raw) ? responseHeaders(raw) : []
-    const startResponse = (): void => this.#startResponse(status, statusText, headerPairs)
+    const startResponse = (): void => {
+      this.#recorder = this.#policy?.onResponse(status, headers)
+      this.#startResponse(status, statusText, headerPairs)
+    }
     const responseIdentity = parseIdentityHeaders(headers)
     if (this.#cluster?.matches(this.#urls[this.#urlIndex] as string, responseIdentity) === false)
       void this.#verifyCluster(controller, responseIdentity, startResponse)
@@ -182,7 +222,8 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
   }
 
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
-    if (this.#deferred?.push(() => this.onResponseData(controller, chunk))) return
+    if (this.#isDiscarding || this.#deferred?.push(() => this.onResponseData(controller, chunk))) return
+    this.#recorder?.write(chunk)
     if (this.#response.write(chunk)) return
     controller.pause()
     this.#response.once('drain', () => controller.resume())
@@ -190,13 +231,13 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
 
   onResponseEnd(): void {
     if (this.#isDone || this.#deferred?.push(() => this.onResponseEnd())) return
+    if (this.#isDiscarding) return this.#tryNextMember()
     this.#finish(undefined)
     this.#response.end()
   }
 
   onResponseError(controller: Dispatcher.DispatchController, error: Error): void {
     if (this.#isDone || this.#deferred?.push(() => this.onResponseError(controller, error))) return
-    if (error instanceof LoginUnconfirmedError) return this.#tryNextMember()
     if ((error as NodeJS.ErrnoException).code === 'UND_ERR_INVALID_ARG') {
       this.#finish('broken_off')
       send(this.#response, 400, ['Content-Type', 'text/plain; charset=utf-8', 'Connection', 'close'], '400 Bad Request')
@@ -206,22 +247,27 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     if (this.#isResponding) {
       this.#finish('broken_off')
       this.#response.destroy()
-    } else if (this.#urlIndex + 1 < this.#urls.length && (this.#isSafe || !this.#isSent)) {
-      this.#tryNextMember()
-    } else {
-      this.#finish('unreachable')
-      const message = `httpproxy: unable to get response from ${this.#urlIndex + 1} endpoint(s)`
-      sendMessage(this.#response, 502, [], message)
-    }
+    } else if (this.#isSafe || !this.#isSent || this.#isDiscarding) this.#tryNextMember()
+    else this.#fail(this.#urlIndex + 1)
+  }
+
+  #fail(triedCount: number): void {
+    if (this.#policy !== undefined) return this.#policy.onUnanswered()
+    this.giveUp()
+    if (triedCount === 0) sendMessage(this.#response, 503, [], 'httpproxy: zero endpoints currently available')
+    else sendMessage(this.#response, 502, [], `httpproxy: unable to get response from ${triedCount} endpoint(s)`)
   }
 
   #tryNextMember(): void {
     this.#urlIndex += 1
     this.#isSent = false
+    this.#isDiscarding = false
     this.#controller = undefined
-    this.#context.dispatcherFor(this.#urls[this.#urlIndex] as string).dispatch(
+    const url = this.#urls[this.#urlIndex]
+    if (url === undefined) return this.#fail(this.#urls.length)
+    this.#context.dispatcherFor(url).dispatch(
       {
-        path: this.#request.url ?? '/',
+        path: this.#policy?.nextTarget() ?? this.#request.url ?? '/',
         method: (this.#request.method ?? 'GET') as Dispatcher.HttpMethod,
         headers: this.#headers,
         body: this.#requestBody(),
@@ -240,6 +286,7 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
 
   #finish(dropReason: Parameters<ProxyContext['onFinished']>[1]): void {
     this.#isDone = true
+    this.#recorder?.close()
     this.#context.onFinished(this.#request.method ?? 'GET', dropReason)
   }
 }

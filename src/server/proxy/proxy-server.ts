@@ -1,8 +1,8 @@
 /**
  * A server that stores no data and forwards requests to the members of a cluster.
  *
- * It serves a few endpoints itself, enforces the limits, and wires together `proxied-request.ts`, `member-list-refresher.ts` and
- * `failover.ts`.
+ * It serves a few endpoints itself, enforces the limits, and wires together `proxied-request.ts`, `consul-read.ts`,
+ * `member-list-refresher.ts` and `failover.ts`.
  */
 
 import { randomUUID } from 'node:crypto'
@@ -19,11 +19,14 @@ import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-id
 import type { Log } from '../../platform/logger.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
+import { ConsulRead, type ConsulReadContext, OUTAGE_LIMITS, type OutageLimits, parseConsulRead } from './consul-read.ts'
 import { Failover } from './failover.ts'
 import { PROXY_CHAIN_HEADER } from './headers.ts'
+import { LastResponses } from './last-responses.ts'
 import { MemberListRefresher, type ProxyMemberList } from './member-list-refresher.ts'
 import { isWatchRequest, ProxiedRequest, type ProxyContext } from './proxied-request.ts'
 import { Upstreams, type UpstreamTls } from './upstreams.ts'
+import { WaitingReads } from './waiting-reads.ts'
 
 export interface ProxyServerOptions {
   /** Forwards only GET requests. */
@@ -52,6 +55,7 @@ export interface ProxyServerOptions {
   readonly saveCluster: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
   readonly log: Log
   readonly limits?: Partial<HttpLimits>
+  readonly outageLimits?: Partial<OutageLimits>
   readonly cors?: CorsOption
   /** The host names that clients may use without TLS. Any name is allowed if the list is missing, empty or contains `*`. */
   readonly hostWhitelist?: readonly string[]
@@ -70,6 +74,7 @@ export interface ProxyServerOptions {
 type DropReason = Parameters<ProxyContext['onFinished']>[1]
 
 const PROXY_CONFIG_PATH = '/v2/config/local/proxy'
+const OUTAGE_WARNING_INTERVAL_MS = 60_000
 
 /** One proxy, with any number of listeners. It starts fetching the member list as soon as it is constructed. */
 export class ProxyServer {
@@ -86,6 +91,7 @@ export class ProxyServer {
   readonly #requestCounts = new Map<string, number>()
   readonly #dropCounts = new Map<string, number>()
   readonly #context: ProxyContext
+  readonly #consulContext: ConsulReadContext
   /** The open watch responses. */
   readonly #watches = new Set<ServerResponse>()
   /** Advertised member URLs that loop back to this proxy, and have been logged. */
@@ -93,6 +99,8 @@ export class ProxyServer {
   /** Resolves once a member's client URL is known. */
   readonly hasMembers: Promise<void>
   #inFlight = 0
+  #staleResponseCount = 0
+  #nextOutageWarningMs = 0
   #isClosing = false
 
   constructor(options: ProxyServerOptions) {
@@ -156,6 +164,7 @@ export class ProxyServer {
       },
       log,
     })
+    this.#consulContext = this.#createConsulContext({ ...OUTAGE_LIMITS, ...options.outageLimits })
     const browserOptions = {
       ownNames: options.ownNames,
       hasCertificateFor: options.hasCertificateFor,
@@ -182,6 +191,7 @@ export class ProxyServer {
     this.#isClosing = true
     // As on a member: clients reconnect when a watch is closed.
     for (const response of this.#watches) response.destroy()
+    this.#consulContext.waitingReads.stop()
     this.#memberList.stop()
     this.#failover.stop()
     await this.#listeners.close(graceMs)
@@ -259,8 +269,35 @@ export class ProxyServer {
         this.#failover.availableUrls(),
         isWatch,
       )
-      this.#failover.run(proxied, response)
+      const read = parseConsulRead(request)
+      this.#failover.run(proxied, response, read && new ConsulRead(this.#consulContext, read, proxied, response))
     })
+  }
+
+  #createConsulContext(limits: OutageLimits): ConsulReadContext {
+    return {
+      lastResponses: new LastResponses(limits.lastResponsesBytesMax),
+      waitingReads: new WaitingReads({ ...limits, probeMembers: () => this.#failover.probeSkipped() }),
+      waitMsMax: limits.waitMsMax,
+      availableUrls: () => (this.#isClosing ? [] : this.#failover.availableUrls()),
+      corsHeaders: this.#context.corsHeaders,
+      onOutage: () => this.#onOutage(),
+      onStaleResponse: () => {
+        this.#staleResponseCount += 1
+      },
+    }
+  }
+
+  #onOutage(): void {
+    // Also if no read waits: stale responses should end as soon as a member is back.
+    this.#consulContext.waitingReads.scheduleRound()
+    this.#memberList.refreshSoon()
+    if (this.#isClosing || performance.now() < this.#nextOutageWarningMs) return
+    this.#nextOutageWarningMs = performance.now() + OUTAGE_WARNING_INTERVAL_MS
+    this.#options.log.warn(
+      { urls: this.#endpoints.all },
+      "no member answers a read of Consul's API, so it gets its last answer or waits: check the cluster with muster status",
+    )
   }
 
   /** Logs a request that has looped back to this proxy, once for each URL. Its sender, which is also this proxy, sees a failed connection. */
@@ -291,6 +328,10 @@ export class ProxyServer {
     const dropped = 'Requests that got no complete answer from a member, by reason.'
     metrics.labelledCounter('etcd_proxy_dropped_total', dropped, 'proxying_error', () => this.#dropCounts)
     metrics.gauge('muster_proxy_requests_in_flight', 'Requests that wait or stream.', () => this.#inFlight)
+    const stale = "Reads of Consul's API that the proxy answered itself, because no member did."
+    metrics.counter('muster_proxy_stale_responses_total', stale, () => this.#staleResponseCount)
+    const waiting = "Reads of Consul's API that wait for a member to come back."
+    metrics.gauge('muster_proxy_reads_waiting', waiting, () => this.#consulContext.waitingReads.count)
     metrics.gauge('muster_proxy_endpoints', 'Client URLs of members.', () => this.#endpoints.all.length)
     const available = 'Client URLs that are asked now.'
     metrics.gauge('muster_proxy_endpoints_available', available, () => this.#failover.availableUrls().length)
