@@ -16,7 +16,7 @@ import {
   walk,
 } from './node.ts'
 
-const SHAPE_NAME = '_muster_shape'
+export const SHAPE_NAME = '_muster_shape'
 
 /** Shapes by the directory that they describe. */
 export type Shapes = ReadonlyMap<string, DocumentNode>
@@ -47,6 +47,11 @@ export function encodeShape(top: DocumentNode): string {
 function rowOf({ name, type, children, key, isNameBare }: DocumentNode): ShapeRow {
   if (key !== name || isNameBare) return [name, type, children.map(rowOf), key, isNameBare]
   return children.length > 0 ? [name, type, children.map(rowOf)] : [name, type]
+}
+
+/** Tells without decoding whether a shape from `encodeShape` can describe a `{}`. An odd name may cause a false positive. */
+export function mayHaveEmptyMap(text: string | undefined): boolean {
+  return text !== undefined && /,"map"(?:,\[)?\]/.test(text)
 }
 
 export function decodeShape(text: string | undefined): DocumentNode | undefined {
@@ -97,6 +102,13 @@ export function* hiddenPaths(top: DocumentNode, directory: string): Generator<st
     if (node === top) continue
     for (const found of node.key.matchAll(/(^|\/)_[^/]*/g))
       yield path.slice(0, path.length - node.key.length + found.index + found[0].length)
+  }
+}
+
+/** The paths of the `{}` inside a document. */
+export function* emptyMapPaths(top: DocumentNode, directory: string): Generator<string, void, void> {
+  for (const [path, node] of walk(top, directory)) {
+    if (node !== top && node.type === 'map' && node.children.length === 0) yield path
   }
 }
 

@@ -14,10 +14,19 @@ import {
   joinKey,
   type KeyValues,
   mapTree,
+  parentOf,
   walk,
 } from '../../document/node.ts'
 import { formatScalar } from '../../document/scalars.ts'
-import { encodeShape, hiddenPaths, nodeAt, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
+import {
+  emptyMapPaths,
+  encodeShape,
+  hiddenPaths,
+  nodeAt,
+  type Shapes,
+  shapeAt,
+  shapeKey,
+} from '../../document/shape.ts'
 import type { DesiredKeys } from './source.ts'
 
 /** The nodes of a document, by the paths of their keys. */
@@ -64,6 +73,7 @@ export function planShapes(desired: DesiredKeys, stored: StoredDocument, keyPlan
   const known = new Set([...stored.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]))
   for (const path of document === undefined ? [] : hiddenPaths(document, prefix))
     if (!known.has(path)) remarks.set(path, 'now a part of the document')
+  for (const path of newEmptyMaps(desired, stored)) remarks.set(path, remarks.get(path) ?? 'now a part of the document')
   if (remarks.size === 0 && !keyPlan.changesKeys) return { changes: [], remarks }
   const changes = [...new Set([...shapes.keys(), ...stored.shapes.keys()])].flatMap((directory): TxnChange[] => {
     const [before, value] = [stored.shapes.get(directory), shapes.get(directory)].map((one) => one && encodeShape(one))
@@ -76,6 +86,18 @@ export function planShapes(desired: DesiredKeys, stored: StoredDocument, keyPlan
     ]
   })
   return { changes, remarks }
+}
+
+/**
+ * Returns the empty directories of the store that only the file has as `{}`. Their keys do not change, but Consul's API lists them only
+ * once a shape says so.
+ */
+function newEmptyMaps({ prefix, document }: DesiredKeys, { keys, shapes }: StoredDocument): readonly string[] {
+  // An export of plain keys has every empty directory as `{}`, and applying it must change nothing.
+  if (document === undefined || shapeAt(shapes, prefix) === undefined) return []
+  const known = new Set([...shapes].flatMap(([directory, shape]) => [...emptyMapPaths(shape, directory)]))
+  const parents = new Set([...keys.keys()].map(parentOf))
+  return [...emptyMapPaths(document, prefix)].filter((path) => keys.has(path) && !parents.has(path) && !known.has(path))
 }
 
 function shapesAfter({ prefix, document }: DesiredKeys, before: Shapes, { keys, prune }: KeyPlan): Shapes {

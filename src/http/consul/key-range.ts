@@ -6,7 +6,7 @@
 
 import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { Node } from '../../store/tree/node.ts'
-import { isCanonicalPath, parentPath } from '../../store/tree/path.ts'
+import { isCanonicalPath, parentPath, ROOT } from '../../store/tree/path.ts'
 
 /** One key, or all keys that begin with `path`. */
 export interface KeyRange {
@@ -21,6 +21,11 @@ export function covers({ path, isPrefix }: KeyRange, key: string): boolean {
   if (!isPrefix || !key.startsWith(path)) return false
   const implicitFrom = key[path.length] === '/' ? path.length : path.lastIndexOf('/')
   return !key.includes('/_', implicitFrom)
+}
+
+/** Returns the prefix that all keys in a directory share. */
+export function prefixOf(directory: string): string {
+  return directory === ROOT ? ROOT : `${directory}/`
 }
 
 /** Also returns undefined for a path that no node can have, such as `/app/`. */

@@ -1,8 +1,8 @@
 /**
  * Implements reads of Consul's key-value API as query subjects. A response holds entries, key names or a raw value.
  *
- * `key-range.ts` and `key-permissions.ts` select the keys, `server/catalog/key-indexes.ts` supplies their index, and `blocking-query.ts`
- * waits and sends.
+ * `key-range.ts`, `key-permissions.ts` and `folders.ts` select the keys, `server/catalog/key-indexes.ts` supplies their index, and
+ * `blocking-query.ts` waits and sends.
  */
 
 import type { Keyspace } from '../../store/tree/keyspace.ts'
@@ -14,6 +14,7 @@ import { TEXT_HEADERS } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { JSON_HEAD, type QueryResult, type QuerySubject, type SubjectView } from './blocking-query.ts'
+import { Folders } from './folders.ts'
 import { permissionsIndex, readableRanges } from './key-permissions.ts'
 import { type KeyRange, nodeAt, subtreeOf, topLevelNodes } from './key-range.ts'
 import { jsonText } from './listings.ts'
@@ -110,8 +111,9 @@ function collectKeys(
   ranges: readonly KeyRange[],
 ): readonly Node[] {
   const nodes: Node[] = []
+  const folders = new Folders(member.store.tree)
   for (const range of ranges) {
-    for (const node of keysIn(member.store.tree, range, separator)) {
+    for (const node of keysIn(member.store.tree, folders, range, separator)) {
       if (nodes.push(node) <= limits.consulKeysMax) continue
       throw new HttpError(413, `more than ${limits.consulKeysMax} keys have this prefix: ask for a longer one`)
     }
@@ -119,11 +121,13 @@ function collectKeys(
   return nodes
 }
 
-function* keysIn(tree: Keyspace, range: KeyRange, separator: string): Generator<Node, void, void> {
+function* keysIn(tree: Keyspace, folders: Folders, range: KeyRange, separator: string): Generator<Node, void, void> {
   for (const top of topLevelNodes(tree, range)) {
     for (const node of subtreeOf(top, range)) {
-      if (node.dir) continue
-      yield node
+      if (node.dir && !range.isPrefix) continue
+      const entry = node.dir ? folders.entryOf(node) : node
+      if (entry === undefined) continue
+      yield entry
       // All keys in this directory are truncated to the same name, so one is enough.
       if (separator === '/') break
     }

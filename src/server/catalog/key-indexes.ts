@@ -9,7 +9,7 @@ import type { Event } from '../../store/events/event.ts'
 import type { StoreObserver } from '../../store/ports.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { copyString } from '../../store/tree/path.ts'
-import { isChange, lastChangeOf } from './last-change.ts'
+import { affectedDirectoryOf, isChange, lastChangeOf } from './last-change.ts'
 import { RangeTable } from './range-table.ts'
 
 /**
@@ -100,16 +100,16 @@ export class KeyIndexes implements KeyIndexesPort {
 
   #onEvent(event: Event): void {
     if (!isChange(event)) return
-    const { key, dir } = event.node
-    for (const range of this.#table.covering(key)) this.#markChanged(range, event.index)
-    if (!dir) return
+    for (const range of this.#table.covering(event.node.key)) this.#markChanged(range, event.index)
+    const directory = affectedDirectoryOf(event)
+    if (directory === undefined) return
     if (this.#changedDirectories.size === 0) queueMicrotask(() => this.#applyDirectoryChanges())
-    this.#changedDirectories.set(key, event.index)
+    this.#changedDirectories.set(directory, event.index)
   }
 
   #applyDirectoryChanges(): void {
     for (const [key, index] of this.#changedDirectories)
-      for (const range of this.#table.below(key)) this.#markChanged(range, index)
+      for (const range of [...this.#table.covering(key), ...this.#table.below(key)]) this.#markChanged(range, index)
     this.#changedDirectories.clear()
   }
 

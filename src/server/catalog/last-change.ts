@@ -4,19 +4,32 @@
  * The result may be too high, which costs a client one needless response. It is never too low, which would leave a client waiting with old
  * values.
  */
-import { covers, type KeyRange, nodeAt, subtreeOf, topLevelNodes } from '../../http/consul/key-range.ts'
+import { ancestorsOf, isEmptyDirectory, mayChangeFolders } from '../../http/consul/folders.ts'
+import { covers, type KeyRange, nodeAt, prefixOf, subtreeOf, topLevelNodes } from '../../http/consul/key-range.ts'
 import { levelRaisedAt } from '../../store/commands/feature-level.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
+import type { Node } from '../../store/tree/node.ts'
 import { parentPath, ROOT } from '../../store/tree/path.ts'
 
 /** For a range with more nodes, only the history is used. */
 const VISITED_NODES_MAX = 10_000
 const UNKNOWN = Number.POSITIVE_INFINITY
 
-/** False for a new directory, and for a key that is rewritten with the same value. */
+/** False for a new TTL, and for a key that is rewritten with the same value. */
 export function isChange(event: Event): boolean {
-  return isRemoval(event) || event.prevNode?.value !== event.node.value
+  const { node, prevNode } = event
+  return isRemoval(event) || prevNode === undefined || prevNode.value !== node.value
+}
+
+/**
+ * Returns the directory in which a change may affect more than its own key, if there is one. That is a changed directory itself, or the
+ * directory of a document whose shape decides which folders are listed.
+ */
+export function affectedDirectoryOf(event: Event): string | undefined {
+  const { key, dir } = event.node
+  if (dir) return key
+  return mayChangeFolders(event) ? parentPath(key) : undefined
 }
 
 /**
@@ -29,10 +42,15 @@ export function lastChangeOf(store: StateMachine, range: KeyRange): number {
   const first = history.positionOf(0)
   for (let at = history.positionOf(latest + 1) - 1; at >= first; at -= 1) {
     const event = history.at(at) as Event
-    const { key, dir } = event.node
-    if ((covers(range, key) || (dir && range.path.startsWith(`${key}/`))) && isChange(event)) return event.index
+    if (affects(event, range) && isChange(event)) return event.index
   }
   return Math.min(latest, history.memoryFrom - 1)
+}
+
+function affects(event: Event, range: KeyRange): boolean {
+  if (covers(range, event.node.key)) return true
+  const directory = affectedDirectoryOf(event)
+  return directory !== undefined && (covers(range, directory) || range.path.startsWith(prefixOf(directory)))
 }
 
 function latestIndexInTree({ tree, members }: StateMachine, range: KeyRange): number {
@@ -40,13 +58,18 @@ function latestIndexInTree({ tree, members }: StateMachine, range: KeyRange): nu
   let latest = Math.max(levelRaisedAt(tree), indexAfterLastRestore(members), lastRemovalIndexBound(tree, range))
   let visited = 0
   for (const top of topLevelNodes(tree, range)) {
-    for (const { modifiedIndex } of subtreeOf(top, range)) {
+    for (const node of subtreeOf(top, range)) {
       visited += 1
       if (latest === UNKNOWN || visited > VISITED_NODES_MAX) return UNKNOWN
-      latest = Math.max(latest, modifiedIndex)
+      latest = Math.max(latest, node.modifiedIndex, isEmptyDirectory(node) ? latestShapeIndex(tree, node) : 0)
     }
   }
   return latest
+}
+
+/** The shapes above an empty directory decide whether it is listed. */
+function latestShapeIndex(tree: StateMachine['tree'], node: Node): number {
+  return Math.max(...Array.from(ancestorsOf(tree, node), ({ shape }) => shape?.modifiedIndex ?? 0))
 }
 
 /**

@@ -4,7 +4,7 @@
  * A few binary searches find the ranges that a write affects, however many there are. A trie would let one deep path take far more memory
  * than its request.
  */
-import { covers, type KeyRange } from '../../http/consul/key-range.ts'
+import { covers, type KeyRange, prefixOf } from '../../http/consul/key-range.ts'
 
 export class RangeTable<Range extends KeyRange> {
   /** A prefix comes before the single key of the same path. */
@@ -39,7 +39,7 @@ export class RangeTable<Range extends KeyRange> {
   }
 
   *below(directory: string): Generator<Range, void, void> {
-    const start = `${directory}/`
+    const start = prefixOf(directory)
     const itself = this.find({ path: start, isPrefix: true })
     if (itself !== undefined) yield itself
     for (let at = this.#countUpTo(start, true); this.#sorted[at]?.path.startsWith(start); at += 1) {

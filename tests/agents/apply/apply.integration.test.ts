@@ -29,6 +29,15 @@ test('writes only the keys that differ, and keeps keys that are not in the file'
   })
 })
 
+test('a {} in the file is recorded in the shape even if its empty directory exists already', async () => {
+  const { client, stored } = await startChanges()
+  await put(client, 'a: 1\ntls: {resolver: x}')
+  await client.delete('/app/tls/resolver')
+  await put(client, 'a: 1\ntls: {}')
+  expect(stored()['/app/_muster_shape']).toContain('["tls","map"]')
+  expect(await put(client, 'a: 1\ntls: {}')).toBeUndefined()
+})
+
 test('pruning removes extra keys and their directories, but keeps hidden keys and keys with a TTL', async () => {
   const { client, stored } = await startChanges()
   await client.txn({

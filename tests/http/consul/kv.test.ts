@@ -3,9 +3,11 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
 import { hashToken, newToken } from '../../../src/auth/token-text.ts'
 import { parseTokenHeader } from '../../../src/auth/tokens.ts'
+import { encodeShape } from '../../../src/document/shape.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { addIndexGap } from '../../../src/store/tree/index-gaps.ts'
 import { askConsul } from '../../support/consul-rig.ts'
+import { wanted } from '../../support/documents.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startHttp } from '../../support/http-member.ts'
@@ -50,6 +52,25 @@ test('does not return directories as keys, and returns a hidden key only if the 
     const { status, body } = await get(target)
     expect(status === 200 ? body : status, target).toEqual(expected)
   }
+})
+
+test('lists an empty directory as a folder key only if a document has it as {}, and wakes a query when that changes', async () => {
+  const { get, set, after, member } = await rig(['/t/r/tls-x', '/t/r/filled/a'])
+  for (const name of ['tls', 'list', 'emptied', 'other', '_hidden']) set(`/t/r/${name}`, '', { dir: true })
+  const describe = (yaml) => set('/t/_muster_shape', encodeShape(wanted(yaml).document))
+  const yaml = 'r: {tls: {}, list: [], emptied: {a: 1}, filled: {}, _hidden: {}, later: {}}'
+  const keys = ['t/r/filled/a', 't/r/tls-x']
+  expect((await after('t/r/?keys', () => describe(yaml))).body).toEqual([...keys, 't/r/tls/'])
+  expect((await get('t?recurse')).body.at(-1)).toMatchObject({ Key: 't/r/tls/', Value: null })
+  expect((await get('t/r/?keys&separator=/')).body).toEqual(['t/r/filled/', 't/r/tls-x', 't/r/tls/'])
+  expect((await get('t/r/tls')).status).toBe(404)
+  expect((await after('t?keys', () => set('/t/r/later', '', { dir: true }))).body).toContain('t/r/later/')
+  expect((await after('t?keys', () => describe('r: {a: 1}'))).body).toEqual(keys)
+  // A member that has not tracked the prefix finds that change too, with and without its history.
+  const untrackedIndex = () => new KeyIndexes(member.store).indexOf({ path: '/t/r/', isPrefix: true })
+  expect(untrackedIndex()).toBe(member.storeIndex)
+  member.store.history.clearUpTo(member.storeIndex)
+  expect(untrackedIndex()).toBe(member.storeIndex)
 })
 
 test('serves a raw value as sandboxed plain text, never as HTML', async () => {
