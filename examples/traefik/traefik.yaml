@@ -8,7 +8,9 @@ providers:
     endpoint:
       address: 127.0.0.1:2379
     watch: true
-    exposedByDefault: false
+    defaultRule: PathPrefix(`/{{ .Name }}`)
+    # A tag that sets routing rules could take another service's traffic.
+    constraints: Tag(`public`) && !TagRegex(`(?i)traefik`)
   file:
     filename: certificate.yaml
     watch: false

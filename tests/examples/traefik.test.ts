@@ -41,7 +41,7 @@ test.skipIf(!hasAll)(
       return Number(lines.find((line) => line.startsWith(name))?.split(' ')[1])
     }
     const heard = (): Promise<number> => metric('prometheus_sd_received_updates_total{name="scrape"}')
-    const load = new SteadyLoad(await map('http://127.0.0.1:8000/'), CLIENTS)
+    const load = new SteadyLoad(await map('http://127.0.0.1:8000/web'), CLIENTS)
     const answeredBy = (names: string) =>
       eventually(`answers by ${names}`, async () => (await load.next(SOME)).join() === names)
     const scrapes = (names: string) => eventually(`the targets ${names}`, async () => (await targets()) === names)

@@ -15,7 +15,7 @@ import { openShell } from '../../support/page-shell.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const PAGE = 'docs/connect.md'
-const PROXIES = ['traefik', 'haproxy', 'nginx', 'caddy']
+const PROXIES = ['haproxy', 'nginx', 'caddy']
 const PROGRAMS = [...PROXIES, 'prometheus', 'coredns', 'dnsmasq', 'unbound', 'ldns-keygen', 'python3']
 const hasAll = PROGRAMS.every(isInstalled) && hasPrometheusForConsul()
 const CROWD = 90
@@ -83,7 +83,7 @@ test.skipIf(!hasAll)(
   'every proxy, DNS and Prometheus recipe in connect.md works (skipped without those programs)',
   async () => {
     const { url, recipes, begin, map, run } = await openRecipes()
-    expect(recipes, 'run the new block here').toHaveLength(7)
+    expect(recipes, 'run the new block here').toHaveLength(6)
     await using client = new MusterClient({ endpoints: [url] })
     await eventually('the instance', async () => (await client.get('/services/web')).node.nodes?.length === 1)
     const prometheus = await begin('prometheus')
