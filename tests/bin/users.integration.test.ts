@@ -122,6 +122,16 @@ test('users do not regain a deleted role when a role of the same name is created
   expect(await rolesOf('bob')).toEqual(['kept'])
 })
 
+test('service add gives another token to a role that cannot read profiles, but not to one that lacks more', async () => {
+  const { muster } = await start()
+  await muster('service add shop')
+  expect(await muster('role revoke service:shop --read --path /config/shop,*')).toMatch(/^0 /)
+  expect(await muster('service add shop')).toMatch(/^0 /)
+  expect(await muster('role get service:shop')).not.toContain('shop,*')
+  await muster('role revoke service:shop --read --path /config/shop/*')
+  expect(await muster('service add shop')).toMatch(/^1 .*exists without read \/config\/shop\/\*/)
+})
+
 test('rejects nested service names, and a token for a user with more roles than --role lists', async () => {
   const { muster, status } = await start()
   const added = await Promise.all(['shop', 'prod/api/v2', 'shop-admin'].map((name) => muster(`service add ${name}`)))

@@ -25,11 +25,15 @@ export function serviceAccess(name: string, moreRoles: readonly string[] = []): 
     )
   const user = serviceUsername(name)
   const role = `service:${user}`
-  // Spring Cloud Consul reads a profile's settings from `NAME,PROFILE`. No service has a comma in its name, so these are the service's own.
-  const settings = [...patternsOf(`/config/${name}`), `/config/${name},*`]
+  const settings = [...patternsOf(`/config/${name}`), profilesPattern(name)]
   const read = [...patternsOf('/services'), ...settings, ...permissionPatterns(user)]
   const write = [...patternsOf(`/services/${name}`), ...permissionPatterns(user)]
   return { users: [{ user, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
+}
+
+/** Spring Cloud Consul reads a profile's settings from `NAME,PROFILE`. No service has a comma in its name, so these are the service's own. */
+export function profilesPattern(name: string): string {
+  return `/config/${name},*`
 }
 
 const STRING_LIST = v.nullish(v.array(v.string(), 'expected a list, such as [a, b]'), [])

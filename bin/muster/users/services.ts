@@ -11,7 +11,7 @@ import { serviceUsername } from '../config/group-name.ts'
 import { pluralize, printLines, withClient } from '../config/shared.ts'
 import { formatExamples } from '../etcdctl/command.ts'
 import { type RoleResponse, requestJson } from './access-api.ts'
-import { serviceAccess } from './access-file.ts'
+import { profilesPattern, serviceAccess } from './access-file.ts'
 import { addIfMissing, addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
 
 interface ServiceAccount {
@@ -40,7 +40,11 @@ export function addServiceCommands(program: Command): void {
     .action((name: string, flags: TokenFlags) =>
       withClient(add, (client, options) => {
         const access = serviceAccess(name)
-        return addToken(client, options, serviceUsername(name), flags, () => addIfMissing(client, access, 'at least'))
+        // Only Spring reads profiles, so a role without them is no reason to refuse a token.
+        const optional = `read ${profilesPattern(name)}`
+        return addToken(client, options, serviceUsername(name), flags, () =>
+          addIfMissing(client, access, 'at least', optional),
+        )
       }),
     )
   const list = service

@@ -134,15 +134,22 @@ export async function addToken(
 /**
  * Adds the user and the roles of `access` if they are missing, and never changes existing ones. A token has all permissions of its user, so
  * an existing user must match.
+ *
+ * @param optional A permission that an existing role may lack.
  */
-export async function addIfMissing(client: ClusterClient, access: AccessJson, match: RoleMatch): Promise<void> {
+export async function addIfMissing(
+  client: ClusterClient,
+  access: AccessJson,
+  match: RoleMatch,
+  optional?: string,
+): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     const { index, changes } = await postAccess(client, { ...access, dryRun: true })
     const changeOf = (kind: string, name: string): AccessChangeJson | undefined =>
       changes.find((change) => change.kind === kind && change.name === name)
     const users = access.users.filter(({ user }) => changeOf('user', user)?.action === 'added')
     const roles = access.roles.filter(({ role }) => changeOf('role', role)?.action === 'added')
-    const mismatch = describeMismatch(access, changeOf, match)
+    const mismatch = describeMismatch(access, changeOf, match, optional)
     if (mismatch !== undefined) {
       const command = commandLine(['muster', 'token', 'add', ...access.users.map(({ user }) => user)])
       throw new RangeError(`${mismatch}, or run ${command} to use it as it is`)
@@ -162,6 +169,7 @@ function describeMismatch(
   { users, roles }: AccessJson,
   changeOf: (kind: string, name: string) => AccessChangeJson | undefined,
   match: RoleMatch,
+  optional: string | undefined,
 ): string | undefined {
   for (const { user } of users) {
     const { action, gains = [], losses = [] } = changeOf('user', user) ?? {}
@@ -175,7 +183,8 @@ function describeMismatch(
   }
   for (const { role } of roles) {
     const { action, gains = [] } = changeOf('role', role) ?? {}
-    if (action === 'changed' && gains.length > 0) return `the role ${role} exists without ${gains[0]}: grant that`
+    const missing = gains.find((gain) => gain !== optional)
+    if (action === 'changed' && missing !== undefined) return `the role ${role} exists without ${missing}: grant that`
   }
   return undefined
 }
