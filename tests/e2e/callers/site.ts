@@ -75,9 +75,9 @@ export async function openSite() {
       ;[members[at]] = await cluster.startMembers([name])
       await cluster.healthy()
     },
-    async 'a restarted proxy'(_prefix, load) {
+    async 'a restarted proxy'(_prefix, whileProxiesAreDown) {
       for (const proxy of proxies) await stop(proxy.child)
-      await load.next(50)
+      await whileProxiesAreDown()
       for (const proxy of proxies) await runProxy(proxy)
     },
   }
@@ -86,8 +86,9 @@ export async function openSite() {
    * Plays each restart. After each, every load must reach both copies again and must have seen no failure.
    * @param loads like `SteadyLoad`, with `failures` and `next`.
    * @param prefix the settings whose change restarts `billing`.
+   * @param whileProxiesAreDown decides how long they stay down.
    */
-  const playRestarts = async (loads, prefix = '/config/billing') => {
+  const playRestarts = async (loads, prefix = '/config/billing', whileProxiesAreDown = () => loads[0].next(50)) => {
     const ports = copies.map(({ port }) => `${port}`).sort()
     const check = async (name) => {
       for (const load of loads) {
@@ -97,7 +98,7 @@ export async function openSite() {
     }
     await check('the start')
     for (const [name, restart] of Object.entries(restarts)) {
-      await restart(prefix, loads[0])
+      await restart(prefix, whileProxiesAreDown)
       await check(name)
     }
   }
