@@ -17,11 +17,13 @@ install_packages() {
   return $status
 }
 
+# The examples need Go 1.27, Java 25 and Maven 3.10. Debian's are too old, so the machine must bring them, ahead of Debian's on the PATH.
 programs_present() {
   local program missing=
-  for program in caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wget wrk zsh; do
+  for program in caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git go gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 mvn nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wget wrk zsh; do
     command -v $program >/dev/null || missing="$missing $program"
   done
+  mvn --version | grep -E 'Java version: (2[5-9]|[3-9][0-9])' >/dev/null || missing="$missing java-25"
   ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql-server"
   unshare -n ip link set lo up || missing="$missing namespaces"
   unshare -rn ip link set lo up || missing="$missing network-namespaces"
