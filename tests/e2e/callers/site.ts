@@ -43,12 +43,8 @@ export async function openSite() {
   const copies = []
   const runCopy = async (copy) => {
     copy.child = start(copy.line)
-    const listed = new RegExp(`:${copy.port} +passing`)
-    await eventually(
-      `the copy on ${copy.port}`,
-      async () => listed.test(await cluster.run('muster discover billing')),
-      START_MS_MAX,
-    )
+    const isListed = async () => (await admin.discoverNow('billing')).instances.some(({ port }) => port === copy.port)
+    await eventually(`the copy on ${copy.port}`, isListed, START_MS_MAX)
   }
   /** @param lineOf returns the `muster run billing` for a port. The program's answers must begin with that port. */
   const startCopies = async (lineOf) => {
