@@ -158,17 +158,17 @@ test.skipIf(!hasClients)(
     expect((await shared).body).toMatchObject([{ Key: 'config/application/shared' }])
 
     await run(
-      'mkdir -p www/actuator; echo UP >www/actuator/health; muster role grant shop-spring --read --dir /traefik',
+      'mkdir -p www/actuator/health; echo UP >www/actuator/health/readiness; muster role grant shop-spring --read --dir /traefik',
     )
     start(
       service.replace(
-        '-- java -jar shop.jar',
+        '-- java -jar target/service.jar',
         `--linger 0s -- python3 -m http.server --bind 127.0.0.1 ${ports[8080]} -d www`,
       ),
     )
     start(`${traefik} --providers.providersThrottleDuration=10ms`)
     await eventually('the instance', async () => (await get('health/service/shop?passing=true')).body.length === 1)
-    const routed = async () => (await fetch(`http://127.0.0.1:${ports[8000]}/actuator/health`)).status
+    const routed = async () => (await fetch(`http://127.0.0.1:${ports[8000]}/actuator/health/readiness`)).status
     await eventually('the route', async () => (await routed()) === 200)
     await root.set('/traefik/http/routers/shop/rule', 'PathPrefix(`/other`)')
     await eventually('the new rule', async () => (await routed()) === 404)
