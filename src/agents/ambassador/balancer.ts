@@ -79,11 +79,6 @@ export class Balancer {
     return this.#waiters.size
   }
 
-  /** The instances that may get new calls. */
-  get listedBackends(): readonly Backend[] {
-    return [...this.pool.backends].filter(({ isListed }) => isListed)
-  }
-
   /** Replaces the instance list. New instances are used at once, and removed ones start to drain. */
   setInstances(instanceList: InstanceList): void {
     this.instanceList = instanceList

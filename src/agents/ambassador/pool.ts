@@ -37,6 +37,7 @@ export class BackendPool {
   readonly #balance: BalanceAlgorithm
   readonly #backoffMsMax: number
   readonly #backends = new Map<string, Backend>()
+  #listed: readonly Backend[] = []
   #choiceCount = 0
 
   constructor(balance: BalanceAlgorithm, backoffMsMax: number) {
@@ -47,6 +48,11 @@ export class BackendPool {
   /** The listed backends, and unlisted ones that still have connections. */
   get backends(): Iterable<Backend> {
     return this.#backends.values()
+  }
+
+  /** The backends that may get new connections. */
+  get listed(): readonly Backend[] {
+    return this.#listed
   }
 
   /** Replaces the instance list. A changed address makes a new backend. UDP instances and those with weight 0 are skipped. */
@@ -71,6 +77,7 @@ export class BackendPool {
       if (!backend.isListed) backend.listing.abort()
       this.#removeIfUnused(backend)
     }
+    this.#listed = [...this.#backends.values()].filter(({ isListed }) => isListed)
   }
 
   /**
@@ -78,10 +85,8 @@ export class BackendPool {
    * @param tried Backends to skip.
    */
   choose(nowMs: number, tried: ReadonlySet<Backend>, probeMs: number): Backend | undefined {
-    const untried = [...this.#backends.values()].filter((backend) => backend.isListed && !tried.has(backend))
-    const available = untried.filter(({ backoffUntilMs }) => backoffUntilMs <= nowMs)
-    const chosen =
-      available.length > 0 ? this.#pickByBalance(withLowestPriorityNumber(available)) : earliestRetry(untried)
+    const untried = tried.size === 0 ? this.#listed : this.#listed.filter((backend) => !tried.has(backend))
+    const chosen = this.#pickByBalance(preferredOf(untried, nowMs)) ?? earliestRetry(untried)
     if (chosen === undefined) return undefined
     this.#choiceCount += 1
     chosen.lastChoiceNumber = this.#choiceCount
@@ -93,7 +98,7 @@ export class BackendPool {
 
   /** The earliest end of a backoff among the listed backends, which may be in the past. Undefined if none is listed. */
   get nextRetryAtMs(): number | undefined {
-    return earliestRetry([...this.#backends.values()].filter(({ isListed }) => isListed))?.backoffUntilMs
+    return earliestRetry(this.#listed)?.backoffUntilMs
   }
 
   /** Records that the backend accepted a connection. */
@@ -147,9 +152,18 @@ function newBackend(instance: ServiceInstance, address: string): Backend {
   }
 }
 
-function withLowestPriorityNumber(backends: readonly Backend[]): readonly Backend[] {
-  const first = backends.reduce((least, { instance }) => Math.min(least, instance.priority), Number.POSITIVE_INFINITY)
-  return backends.filter(({ instance }) => instance.priority === first)
+/** Of the backends that are not in backoff, those with the lowest priority number. It runs for each request, so it makes one pass. */
+function preferredOf(backends: readonly Backend[], nowMs: number): readonly Backend[] {
+  const preferred: Backend[] = []
+  let lowest = Number.POSITIVE_INFINITY
+  for (const backend of backends) {
+    const { priority } = backend.instance
+    if (backend.backoffUntilMs > nowMs || priority > lowest) continue
+    if (priority < lowest) preferred.length = 0
+    lowest = priority
+    preferred.push(backend)
+  }
+  return preferred
 }
 
 function earliestRetry(backends: readonly Backend[]): Backend | undefined {

@@ -81,7 +81,7 @@ export class Services {
     const idle = [...this.#followed.values()]
       .filter(({ isOnDemand, balancer }) => isOnDemand && balancer.activeCalls === 0)
       .sort((one, other) => one.usedAtMs - other.usedAtMs)
-    const unwanted = idle.find(({ balancer }) => balancer.listedBackends.length === 0) ?? idle[0]
+    const unwanted = idle.find(({ balancer }) => balancer.pool.listed.length === 0) ?? idle[0]
     if (unwanted !== undefined) this.#forget(unwanted)
     return unwanted !== undefined
   }

@@ -26,7 +26,7 @@ export function serveAmbassadorStatus(
     },
     health() {
       // A stale list still counts as healthy. An empty list does not.
-      const isHealthy = services.balancers.filter(hasListener).every(({ listedBackends }) => listedBackends.length > 0)
+      const isHealthy = services.balancers.filter(hasListener).every(({ pool }) => pool.listed.length > 0)
       return { isHealthy, json: indentedJson({ health: String(isHealthy) }) }
     },
     metricsPrefix: 'muster_ambassador_',
@@ -88,7 +88,7 @@ const LISTENER_METRICS: readonly Metric<Listener>[] = [
 ]
 
 const BALANCER_METRICS: readonly Metric<Balancer>[] = [
-  ['instances', 'Instances to which new calls may go.', ({ listedBackends }) => listedBackends.length],
+  ['instances', 'Instances to which new calls may go.', ({ pool }) => pool.listed.length],
   ['stale', '1 when no server of the store answers.', ({ instanceList }) => Number(instanceList?.stale ?? true)],
   ['waiting_connections', 'Calls that wait for an instance.', ({ waitingCalls }) => waitingCalls],
   ['calls_total', 'Calls: connections, or with --http requests.', ({ counts }) => counts.calls],

@@ -92,7 +92,7 @@ test('a call that the instance cancels is cancelled, and does not count against 
   const { start, balancer } = await open([a])
   const request = start().end('x')
   await closed(request)
-  expect([request.rstCode, balancer.listedBackends[0].failureCount]).toEqual([constants.NGHTTP2_CANCEL, 0])
+  expect([request.rstCode, balancer.pool.listed[0].failureCount]).toEqual([constants.NGHTTP2_CANCEL, 0])
 })
 
 test('an instance that says GOAWAY gets a new connection', async () => {

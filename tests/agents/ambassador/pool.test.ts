@@ -23,6 +23,13 @@ function choices(pool: BackendPool, count: number, nowMs = 0): string {
   return Array.from({ length: count }, () => pool.choose(nowMs, NOBODY, PROBE_MS)?.id ?? '-').join('')
 }
 
+test('connections that fail together lengthen the backoff only once', () => {
+  const pool = poolOf('round-robin', instance('a'))
+  const chosen = Array.from({ length: 20 }, () => pool.choose(0, NOBODY, PROBE_MS))
+  for (const backend of chosen) pool.recordFailure(backend, 0, 0)
+  expect(pool.nextRetryAtMs).toBeLessThanOrEqual(100)
+})
+
 describe('round-robin balancing', () => {
   test('picks each backend in turn', () => {
     expect(choices(poolOf('round-robin', instance('a'), instance('b'), instance('c')), 7)).toBe('abcabca')
