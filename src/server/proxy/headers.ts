@@ -52,8 +52,3 @@ export function withHostForwarded(raw: readonly string[]): readonly string[] {
   if (at < 0) return raw
   return names.includes('x-forwarded-host') ? raw.toSpliced(at, 2) : raw.with(at, 'X-Forwarded-Host')
 }
-
-/** Returns the headers for the client, as a flat list of names and values. @param raw the member's headers in the same form. */
-export function responseHeaders(raw: readonly (string | Buffer)[]): string[] {
-  return endToEndHeaders(raw)
-}

@@ -12,7 +12,8 @@ import { OtherClusterError } from '../../client/transport/failures.ts'
 import { isFromBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
 import { type ClusterIdentity, parseIdentityHeaders } from '../../platform/cluster-identity.ts'
-import { requestHeaders, responseHeaders, withHostForwarded } from './headers.ts'
+import { endToEndHeaders } from '../../platform/hop-by-hop.ts'
+import { requestHeaders, withHostForwarded } from './headers.ts'
 
 /** A request body is sent in chunks of this size, so that a member that stops reading is detected. */
 const CHUNK_BYTES = 64 * 1024
@@ -178,7 +179,7 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     this.#isDiscarding = !(this.#policy?.accepts(status, headers) ?? (isLastMember || !isUnconfirmed(headers)))
     if (this.#isDiscarding) return
     const raw = controller.rawHeaders
-    const headerPairs = Array.isArray(raw) ? responseHeaders(raw) : []
+    const headerPairs = Array.isArray(raw) ? endToEndHeaders(raw) : []
     const startResponse = (): void => {
       this.#recorder = this.#policy?.onResponse(status, headers)
       this.#startResponse(status, statusText, headerPairs)

@@ -1,6 +1,7 @@
 /** Tests which headers a proxy forwards and which it drops. */
 import { expect, test } from 'vitest'
-import { requestHeaders, responseHeaders } from '../../../src/server/proxy/headers.ts'
+import { endToEndHeaders } from '../../../src/platform/hop-by-hop.ts'
+import { requestHeaders } from '../../../src/server/proxy/headers.ts'
 
 test('forwards request headers in their original order and case, except hop-by-hop headers', () => {
   const raw = [
@@ -44,5 +45,5 @@ test('forwards response headers except hop-by-hop headers', () => {
   const raw = ['X-Etcd-Index', '7', 'Transfer-Encoding', 'chunked', 'Connection', 'close'].map((text) =>
     Buffer.from(text),
   )
-  expect(responseHeaders([...raw, 'Date', 'now'])).toEqual(['X-Etcd-Index', '7', 'Date', 'now'])
+  expect(endToEndHeaders([...raw, 'Date', 'now'])).toEqual(['X-Etcd-Index', '7', 'Date', 'now'])
 })
