@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect, constants, createServer } from 'node:http2'
 import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { deadPort } from '../../support/tcp-proxy.ts'
 import { at, isHeldUp, openAmbassador, serve } from './http-rig.ts'
@@ -133,23 +133,25 @@ test('a slow consumer gets the whole response of an instance that has exited sin
   expect([Buffer.concat(pieces).length, request.rstCode]).toEqual([bytes, 0])
 })
 
-test.for([
-  ['gRPC', GRPC, { status: '14', rstCode: 0 }],
-  ['other', { ':method': 'POST' }, { status: undefined, rstCode: constants.NGHTTP2_INTERNAL_ERROR }],
-])('a response that breaks off is an error to a %s consumer', async ([, headers, expected]) => {
-  const a = await echo('a')
-  const request = (await open([a])).start(headers)
-  let status: string | undefined
-  request.on('trailers', (trailers) => {
-    status = trailers['grpc-status']
-    request.end()
+describe.for(['destroy', 'resetAndDestroy'])('a response that breaks off after GOAWAY, by %s', (breakOff) => {
+  test.for([
+    ['a gRPC consumer', GRPC, { status: '14', rstCode: 0 }],
+    ['another consumer', { ':method': 'POST' }, { status: undefined, rstCode: constants.NGHTTP2_INTERNAL_ERROR }],
+  ])('is an error to %s', async ([, headers, expected]) => {
+    const a = await echo('a')
+    const request = (await open([a])).start(headers)
+    let status: string | undefined
+    request.on('trailers', (trailers) => {
+      status = trailers['grpc-status']
+      request.end()
+    })
+    const [[session]] = await Promise.all([once(a.server, 'session'), once(request, 'data')])
+    session.goaway()
+    await new Promise((done) => session.ping(done))
+    for (const socket of a.sockets) socket[breakOff]()
+    await closed(request)
+    expect({ status, rstCode: request.rstCode }).toEqual(expected)
   })
-  const [[session]] = await Promise.all([once(a.server, 'session'), once(request, 'data')])
-  session.goaway()
-  await new Promise((done) => session.ping(done))
-  for (const socket of a.sockets) socket.resetAndDestroy()
-  await closed(request)
-  expect({ status, rstCode: request.rstCode }).toEqual(expected)
 })
 
 test.for([
