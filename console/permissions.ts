@@ -88,7 +88,8 @@ export const readableGroups = computed(() => groupsNamedIn(readPatterns.value))
 
 /** The paths that the user's roles grant read access to. Omits paths that are covered by another one, and muster's internal paths. */
 export const readablePaths = computed(() => {
-  const patterns = readPatterns.value
+  // The pattern for a service's profiles, `/config/shop,*`, names no directory to link to.
+  const patterns = readPatterns.value.filter((pattern) => !pattern.endsWith(',*'))
   if (patterns.some((pattern) => pattern === '/*' || pattern === '*')) return []
   const paths = [...new Set(patterns.map((pattern) => pattern.replace(/\/?\*?$/, '')))].filter((path) =>
     /^\/[^_]/.test(path),

@@ -80,7 +80,7 @@ test.each([
     page: 'docs/client-reference.md',
     entry: 'src/entry/client.ts',
     sources: /\/src\//,
-    samples: ['ClientTls.servername', 'Keys.poll', 'PollOptions.knownIndex', 'HttpCheckOptions.skipVerify'],
+    samples: ['ClientTls.servername', 'Keys.poll', 'PollOptions.knownIndex', 'TlsCheckOptions.skipVerify'],
   },
   {
     // The client has the other page, and the overrides are in docs/options.md.
