@@ -8,6 +8,7 @@ import { discover, type InstanceList } from '../../catalog/discover.ts'
 import type { LookOptions } from '../../catalog/instance-list.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import { CACHE_FALLBACK_MS, type StateCache } from '../state-cache.ts'
 import { Balancer } from './balancer.ts'
@@ -33,6 +34,8 @@ interface FollowedService {
   readonly stop: AbortController
   readonly isOnDemand: boolean
   usedAtMs: number
+  /** The store has refused a lookup, as it does if the login may not read this service. */
+  wasRefused: boolean
 }
 
 export class Services {
@@ -60,11 +63,12 @@ export class Services {
     return followed?.balancer
   }
 
-  /** Forgets a service of which the store knows no instance. So a wrong name costs nothing after its request. */
+  /** Forgets a service of which the store shows no instance. So a wrong or forbidden name costs nothing after its request. */
   release({ service, instanceList, activeCalls }: Balancer): void {
-    if (activeCalls > 0 || instanceList?.stale !== false || instanceList.instances.length > 0) return
     const followed = this.#followed.get(service)
-    if (followed?.isOnDemand) this.#forget(followed)
+    if (activeCalls > 0 || !followed?.isOnDemand) return
+    const isEmpty = instanceList?.stale === false && instanceList.instances.length === 0
+    if (isEmpty || (instanceList === undefined && followed.wasRefused)) this.#forget(followed)
   }
 
   async close(): Promise<void> {
@@ -97,9 +101,9 @@ export class Services {
     const { forwarding, log } = this.#options
     const balancer = new Balancer(service, forwarding, log, isOnDemand ? FIRST_LIST_MS : 0)
     const stop = new AbortController()
-    const followed = { balancer, stop, isOnDemand, usedAtMs: 0 }
+    const followed = { balancer, stop, isOnDemand, usedAtMs: 0, wasRefused: false }
     this.#followed.set(service, followed)
-    const task = Promise.all([this.#watch(balancer, stop.signal), this.#startFromCache(balancer, stop.signal)])
+    const task = Promise.all([this.#watch(followed), this.#startFromCache(balancer, stop.signal)])
     this.#tasks.add(task)
     void task.then(() => this.#tasks.delete(task))
     return followed
@@ -115,7 +119,9 @@ export class Services {
     balancer.setInstances({ ...cached, stale: true })
   }
 
-  async #watch(balancer: Balancer, signal: AbortSignal): Promise<void> {
+  async #watch(followed: FollowedService): Promise<void> {
+    const { balancer } = followed
+    const { signal } = followed.stop
     const { client, lookup, log, cache } = this.#options
     const { service } = balancer
     for (let failures = 1; !signal.aborted; failures += 1) {
@@ -129,7 +135,8 @@ export class Services {
         }
         return
       } catch (error) {
-        log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
+        followed.wasRefused = true
+        log.warn({ service, reason: messageOf(error) }, 'cannot look for instances: using the last known ones')
         if (balancer.instanceList !== undefined) balancer.instanceList = { ...balancer.instanceList, stale: true }
       }
       await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)

@@ -91,6 +91,17 @@ test('an address that is not registered is never reached, however it is asked fo
   expect([stranger.sockets.size, followed()]).toEqual([0, []])
 })
 
+test('a service that the store refuses to show gets 503, and is not asked for afterwards', async () => {
+  const refusal = JSON.stringify({ errorCode: 110, message: 'The request requires user authentication', index: 1 })
+  const store = await serve(
+    'store',
+    createServer((_, response) => response.writeHead(401).end(refusal)),
+  )
+  const { call, followed } = await open({ urls: [`http://127.0.0.1:${store.port}`] })
+  expect(await call('secret')).toMatch(/^503 .*cannot read the instances of "secret"/)
+  expect(followed()).toEqual([])
+})
+
 test('at the limit of services, the least recently used one is forgotten', async () => {
   const { port } = await register('first')
   const names = Array.from({ length: SERVICES_MAX }, (_, number) => `many-${number}`)

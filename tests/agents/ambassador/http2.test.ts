@@ -1,6 +1,7 @@
 /** Tests HTTP/2 through the ambassador, as gRPC uses it. `tests/e2e/callers/` has the real gRPC. */
 import { once } from 'node:events'
 import { connect, constants, createServer } from 'node:http2'
+import { createServer as createTcpServer } from 'node:net'
 import { addAbortSignal } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -69,6 +70,12 @@ test('a call that reached no instance goes to another, also past one that speaks
   const { call } = await open([at('a', await deadPort()), await serve('b'), await echo('c')])
   const long = 'x'.repeat(1_000_000)
   expect(await call(long)).toBe(`c ${long}`)
+})
+
+test('an instance that accepts the connection and says nothing gets no call', async () => {
+  const { start } = await open([await serve('a', createTcpServer())], { connectMs: 50, waitMs: 0 })
+  const request = start({})
+  expect((await once(request, 'response'))[0][':status']).toBe(503)
 })
 
 test('a call that reached an instance is not repeated, but a GET is', async () => {
