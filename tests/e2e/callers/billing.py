@@ -6,6 +6,7 @@ def app(environ, start_response):
     if os.environ.get("GREETING") == "fatal" and environ["REQUEST_METHOD"] == "POST":
         os.kill(os.getppid(), signal.SIGQUIT)
     environ["wsgi.input"].read()
+    # The delay keeps requests in flight whenever the program is stopped.
     time.sleep(0.05)
     start_response("200 OK", [])
     return [os.environ["MUSTER_SERVICE_PORT"].encode()]
