@@ -35,6 +35,10 @@ export interface ServiceInstance {
   readonly ttl: number
   /** The host name of the registrator that registered it. Empty for `muster register`, or a program that registers itself. */
   readonly agent: string
+  /** For an instance that was registered through Consul's API: the name of its machine. `id` begins with it and a colon. */
+  readonly node?: string
+  /** For such an instance: its further addresses, by name. muster only passes them on. */
+  readonly taggedAddresses?: Readonly<Record<string, { readonly address: string; readonly port: number }>>
   /** Why it is not `passing`: how its check failed, or why it was drained. Never a check's output. Omitted if unknown. */
   readonly reason?: string
   /** The name of the check that gave the reason, without secrets. Omitted for a drain. */
@@ -79,6 +83,7 @@ export function makeInstance(
     text: given.text ?? '',
     ttl: given.ttl,
     agent: given.agent ?? '',
+    ...consulFieldsOf(given),
     ...reasonFieldsOf(given),
   }
   const { host, port, tags, attrs } = instance
@@ -119,6 +124,7 @@ export function renderRecord(instance: ServiceInstance): string {
     status,
     since,
     agent,
+    ...consulFieldsOf(instance),
     ...reasonFieldsOf(instance),
     v: 1,
   })
@@ -168,8 +174,18 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
     text: textOf(txt),
     ttl: nonNegativeIntOr(ttl, 0),
     agent: textOf(agent),
+    ...consulFieldsOf(fields),
     ...reasonFieldsOf(fields),
   }
+}
+
+/** The `node` and `taggedAddresses` fields. Empty ones are omitted. */
+function consulFieldsOf({ node, taggedAddresses }: UntrustedFields): Pick<ServiceInstance, 'node' | 'taggedAddresses'> {
+  if (typeof node !== 'string' || node === '') return {}
+  const tagged = Object.entries(typeof taggedAddresses === 'object' ? (taggedAddresses ?? {}) : {}).map(
+    ([tag, each]) => [textOf(tag), { address: textOf(each?.address), port: nonNegativeIntOr(each?.port, 0) }],
+  )
+  return { node: textOf(node), ...(tagged.length > 0 && { taggedAddresses: Object.fromEntries(tagged) }) }
 }
 
 /** The `reason` and `check` fields. Empty ones are omitted, which keeps the record of a healthy instance short. */

@@ -83,6 +83,7 @@ test('agents import other agents only in the listed pairs', () => {
     return others.map((other) => `${agentOf(path)} → ${other}`)
   })
   expect([...new Set(pairs)].sort(), 'what agents share belongs in catalog/ or platform/').toEqual([
+    'consul → register',
     'env → feeds',
     'env → render',
     'registrator → register',

@@ -198,6 +198,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/client/',
       'src/catalog/',
       'src/agents/dns/',
+      'src/agents/consul/',
       'src/member-folder/',
     ],
     types: [],
@@ -212,7 +213,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'undici',
       'valibot',
     ],
-    says: 'server/ imports what it puts together; of the agents that is DNS alone',
+    says: 'server/ imports what it puts together; of the agents those are DNS and the local agent for Consul',
   },
   {
     folder: 'src/init/',

@@ -15,7 +15,8 @@ import type { CheckResult } from './checks/result.ts'
 import type { AgentContext } from './context.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
 import { SharedHeartbeat } from './heartbeat.ts'
-import { InstancePublisher, type LocalInstanceStatus, type StatusOverride } from './instance-publisher.ts'
+import { InstancePublisher, type StatusOverride } from './instance-publisher.ts'
+import type { LocalInstanceStatus } from './local-status.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import type { KeyStore } from './ports.ts'
@@ -34,7 +35,8 @@ export const STORE_REQUESTS_MAX = 64
  * would all time out, and so would their retries.
  */
 const STORE_REQUESTS_INITIAL = 8
-const CHECKS_MAX = 32
+/** The most probes in progress. */
+export const CHECKS_MAX = 32
 /** The most drains remembered, including those of removed instances. Beyond that the oldest is dropped. */
 const DRAINS_MAX = 10_000
 
@@ -134,6 +136,16 @@ export class Agent {
     return [...this.#publishers.values()].map(({ status }) => status)
   }
 
+  /** @param key see `keyOfInstance` */
+  statusOf(key: string): LocalInstanceStatus | undefined {
+    return this.#publishers.get(key)?.status
+  }
+
+  /** Whether no instance is registered or being removed. */
+  get isEmpty(): boolean {
+    return this.#desired.size === 0 && this.#closing.size === 0
+  }
+
   /** True while the agent is closing, or its supervisor is draining all instances. */
   get isRemovingAddresses(): boolean {
     return this.#closed || this.#override?.status === 'draining'
@@ -151,11 +163,16 @@ export class Agent {
    */
   async drain(name: string, id: string | undefined, drained: boolean): Promise<LocalInstanceStatus> {
     const found = this.#find(name, id)
-    const key = keyOfInstance(found.service.instance)
-    if (drained) this.#rememberDrain(key)
-    else this.#drained.delete(key)
+    this.setDrained(keyOfInstance(found.service.instance), drained)
     await (drained ? found.drain() : found.undrain())
     return found.status
+  }
+
+  /** Starts or ends a local drain, also of an instance that has yet to be added. @param key see `keyOfInstance` */
+  setDrained(key: string, drained: boolean): void {
+    if (drained) this.#rememberDrain(key)
+    else this.#drained.delete(key)
+    this.#publishers.get(key)?.setDrained(drained)
   }
 
   /**
@@ -175,6 +192,12 @@ export class Agent {
   /** Resolves when the store has the current state of all instances. */
   async untilStored(): Promise<void> {
     await Promise.all([...this.#publishers.values()].map((publisher) => publisher.untilStored()))
+  }
+
+  /** Resolves when the store has the current state of one instance, or the agent has stopped trying. @param key see `keyOfInstance` */
+  async untilSettled(key: string): Promise<void> {
+    await this.#closing.get(key)
+    await Promise.allSettled([this.#publishers.get(key)?.untilStored()])
   }
 
   /**

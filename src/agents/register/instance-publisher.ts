@@ -8,36 +8,16 @@ import { CRASH_RECORD_TTL_S, toCrashRecord } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN_REASON } from '../../catalog/drain.ts'
 import { registrationKeysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
-import { type Diagnosis, isSameDiagnosis } from '../../platform/public-reason.ts'
+import { isSameDiagnosis } from '../../platform/public-reason.ts'
 import { Checker } from './checks/checker.ts'
 import { checkName } from './checks/kinds.ts'
 import type { CheckResult } from './checks/result.ts'
 import type { AgentContext } from './context.ts'
-import type { RegistrationState } from './ports.ts'
+import type { LocalInstanceStatus } from './local-status.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
 import { Registration } from './registration.ts'
 import { describeInstance, type Service } from './service.ts'
 import { StoredDrain } from './stored-drain.ts'
-
-/** The status of an instance as its own agent sees it. It is available even while the store is unreachable. */
-export interface LocalInstanceStatus {
-  readonly name: string
-  readonly id: string
-  readonly host: string
-  readonly port: number
-  readonly status: InstanceStatus
-  /** The time of the last status change, in RFC 3339 format. */
-  readonly since: string
-  readonly tags: readonly string[]
-  /** The reason from the last check, or the reason of a drain in the store. Empty if there is none yet. */
-  readonly reason: string
-  /** The state of the instance's registration in the store. */
-  readonly store: RegistrationState
-  /** Seconds since the store was last known to match the registration. Null if it never was. */
-  readonly agreedSecondsAgo: number | null
-  /** Why the store is unreachable. Empty if it is reachable. */
-  readonly error: string
-}
 
 /** A status that takes precedence over the instance's own health. The supervisor of the service's program sets it. */
 export type StatusOverride = Pick<ServiceInstance, 'status' | 'reason' | 'check'>
@@ -53,7 +33,7 @@ export class InstancePublisher {
   #checker: Checker | undefined
   #health: CheckResult['status']
   /** The result of the last check. Undefined before the first one. */
-  #diagnosis: Diagnosis | undefined
+  #diagnosis: CheckResult | undefined
   /** Drained locally, through the control socket or the library. */
   #drained = false
   /** Critical for longer than `deregisterAfter`. */
@@ -168,17 +148,21 @@ export class InstancePublisher {
     this.#context.log.info({ name, id, status: this.#status, reason: overrideStatus?.reason }, 'the status has changed')
   }
 
+  /** Starts or ends a local drain. A drain in the store stays. */
+  setDrained(drained: boolean): void {
+    this.#drained = drained
+    this.#update()
+  }
+
   /** Drains the instance, so that it gets no new connections. Resolves once the store has the change. */
   drain(): Promise<void> {
-    this.#drained = true
-    this.#update()
+    this.setDrained(true)
     return this.untilStored()
   }
 
   /** Cancels a local drain and a drain in the store. Resolves once the store has the change. */
   async undrain(): Promise<void> {
-    this.#drained = false
-    this.#update()
+    this.setDrained(false)
     await this.#storedDrain.remove()
     return this.untilStored()
   }
@@ -383,8 +367,8 @@ export class InstancePublisher {
     if (this.#drainReason !== undefined) return { reason: this.#drainReason }
     if (this.#override !== undefined) return this.#override
     if (this.#status === 'passing' || this.#diagnosis === undefined) return {}
-    const { check } = this.#service
-    return { reason: this.#diagnosis.reason, ...(check === undefined ? {} : { check: checkName(check.target) }) }
+    const { reason, check = this.#service.check && checkName(this.#service.check.target) } = this.#diagnosis
+    return { reason, ...(check === undefined ? {} : { check }) }
   }
 }
 

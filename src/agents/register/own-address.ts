@@ -48,6 +48,10 @@ export function ownIpv6Address(filter: AddressFilter = {}): string {
   return allAddresses().find((each) => each.name === name && each.family === 'IPv6')?.address ?? ''
 }
 
+export function isOwnAddress(host: string): boolean {
+  return allAddresses().some(({ address }) => address === host)
+}
+
 export function hasAddressFilter(filter: AddressFilter): boolean {
   return filter.interface !== undefined || filter.subnet !== undefined
 }

@@ -192,7 +192,7 @@ export class Registration implements Renewable {
         if (!(error instanceof ClientError) && !signal.aborted) throw error
         this.#error = error as Error
       }
-      if (this.#written.size === 0) break
+      if (this.#written.size === 0 || (this.#error as ClientError | undefined)?.code === 'MUSTER_CLIENT_CLOSED') break
       await new Sleeper().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
     }
     return [...this.#written.values()].every(({ key }) => key.kind === 'permanent' || key.kind === 'serviceWide')

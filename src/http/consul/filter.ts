@@ -6,7 +6,7 @@
 
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { HttpError } from '../routing/errors.ts'
-import { nodeName } from './instance-json.ts'
+import { consulId, nodeName } from './instance-json.ts'
 
 const CHARS_MAX = 4096
 const DEPTH_MAX = 32
@@ -23,7 +23,7 @@ export interface InstanceFilter {
 /** Selectors as `/v1/catalog` spells them. */
 const STRING_SELECTORS = new Map<string, (instance: ServiceInstance) => string>([
   ['ServiceName', ({ name }) => name],
-  ['ServiceID', ({ id }) => id],
+  ['ServiceID', consulId],
   ['Node', nodeName],
 ])
 const MAP_SELECTORS = new Map<string, (instance: ServiceInstance) => Labels>([

@@ -105,7 +105,8 @@ function consistencyOf(params: URLSearchParams): ConsulQuery['consistency'] {
   return isStale && durationParamMs(params, 'max_stale') === 0 ? 'stale' : 'default'
 }
 
-function booleanParam(params: URLSearchParams, name: string): boolean {
+/** @throws HttpError */
+export function booleanParam(params: URLSearchParams, name: string): boolean {
   const value = params.get(name)
   if (value === null || /^(0|f|false)$/i.test(value)) return false
   if (/^(|1|t|true)$/i.test(value)) return true

@@ -4,6 +4,7 @@
  * A Consul token is either a muster token or `USER:PASSWORD`.
  */
 
+import type { IncomingHttpHeaders } from 'node:http'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { TOKEN_PATTERN } from '../../api.ts'
 import type { Caller } from '../access/caller.ts'
@@ -27,18 +28,21 @@ export function serviceAccessOf(caller: Caller, directory: string): ServiceAcces
   return { key: caller.user === undefined ? 'guest' : `user ${caller.user.user}`, mayRead }
 }
 
-/**
- * A hook that turns a Consul token into the `Authorization` header that the guard reads. As in Consul, the query parameter takes precedence
- * over the headers.
- */
+/** The Consul token of a request. As in Consul, the query parameter takes precedence over the headers. */
+export function consulTokenOf(parameter: string | null | undefined, headers: IncomingHttpHeaders): Buffer | undefined {
+  if (parameter) return Buffer.from(parameter)
+  const header = String(headers['x-consul-token'] ?? '') || /^bearer (.+)$/i.exec(headers.authorization ?? '')?.[1]
+  return header ? Buffer.from(header, 'latin1') : undefined
+}
+
+/** A hook that turns a Consul token into the `Authorization` header that the guard reads. */
 export function tokenToAuthorization(
   { raw: { headers }, query }: FastifyRequest,
   _reply: FastifyReply,
   done: () => void,
 ): void {
   const [parameter] = [(query as { readonly token?: string | string[] }).token].flat()
-  const header = String(headers['x-consul-token'] ?? '') || /^bearer (.+)$/i.exec(headers.authorization ?? '')?.[1]
-  const token = parameter ? Buffer.from(parameter) : header && Buffer.from(header, 'latin1')
+  const token = consulTokenOf(parameter, headers)
   if (token)
     headers.authorization = TOKEN_PATTERN.test(`${token}`) ? `Bearer ${token}` : `Basic ${token.toString('base64')}`
   done()

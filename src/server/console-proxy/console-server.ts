@@ -102,7 +102,7 @@ export class ConsoleServer {
   }
 
   #forward(cluster: UpstreamCluster, request: IncomingMessage, response: ServerResponse): void {
-    collectBody(request, LIMITS.bodyBytesMax, this.#bodyBudget, (result) => {
+    collectBody(response, LIMITS.bodyBytesMax, this.#bodyBudget, (result) => {
       if ('rejection' in result) {
         const [status, why] =
           result.rejection === 'too large'
@@ -111,13 +111,7 @@ export class ConsoleServer {
         send(response, status, TEXT_HEADERS, `${why}\n`)
         return
       }
-      const { body } = result
-      const release = (): void => this.#bodyBudget.release(request.socket, body?.length ?? 0)
-      if (response.destroyed) release()
-      else {
-        response.once('close', release)
-        cluster.forward(request, response, body)
-      }
+      cluster.forward(request, response, result.body)
     })
   }
 }

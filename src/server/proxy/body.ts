@@ -3,7 +3,7 @@
  * Limits the size of one body and of all bodies together.
  */
 
-import type { IncomingMessage } from 'node:http'
+import type { ServerResponse } from 'node:http'
 import type { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { hasBody } from '../../platform/has-body.ts'
 
@@ -11,18 +11,18 @@ import { hasBody } from '../../platform/has-body.ts'
 export type BodyResult = { readonly body: Buffer | undefined } | { readonly rejection: 'too large' | 'too many' }
 
 /**
- * Buffers a body. On success the caller must release the body's length from `bodyBudget`.
+ * Buffers the body of a response's request. It counts against `bodyBudget` until the response closes.
  *
- * @param done called once, or never if the client disconnects before the end.
+ * @param done called once, or never if the client disconnects first.
  */
 export function collectBody(
-  request: IncomingMessage,
+  response: ServerResponse,
   bytesMax: number,
   bodyBudget: SharedLimit,
   done: (result: BodyResult) => void,
 ): void {
+  const { req: request } = response
   const { socket } = request
-  const length = request.headers['content-length']
   if (!hasBody(request)) {
     done({ body: undefined })
     return
@@ -30,14 +30,18 @@ export function collectBody(
   const chunks: Buffer[] = []
   let bytes = 0
   let isDone = false
-  const reject = (rejection: 'too large' | 'too many'): void => {
+  const release = (): void => {
     isDone = true
     bodyBudget.release(socket, bytes)
+    bytes = 0
     chunks.length = 0
+  }
+  const reject = (rejection: 'too large' | 'too many'): void => {
+    release()
     request.resume()
     done({ rejection })
   }
-  if (Number(length ?? 0) > bytesMax) {
+  if (Number(request.headers['content-length'] ?? 0) > bytesMax) {
     reject('too large')
     return
   }
@@ -51,13 +55,12 @@ export function collectBody(
     }
   })
   request.on('end', () => {
-    if (isDone) return
+    if (isDone || response.destroyed) return release()
     isDone = true
-    done({ body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks) })
+    response.once('close', release)
+    done({ body: chunks.length === 1 ? chunks[0] : Buffer.concat(chunks.splice(0)) })
   })
   request.on('close', () => {
-    if (isDone) return
-    isDone = true
-    bodyBudget.release(socket, bytes)
+    if (!isDone) release()
   })
 }

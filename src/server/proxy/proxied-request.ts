@@ -5,6 +5,7 @@
  * could not confirm the login, or if the method is safe (GET, HEAD, OPTIONS).
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
+import { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
 import type { ClusterGuard } from '../../client/failover/cluster-guard.ts'
@@ -25,6 +26,11 @@ const WATCH_URL = /^[^?]*\?(?:.*&)?wait=(?:1|t|true)(?:&|$)|^\/muster\/v1\/event
 
 export function isWatchRequest({ method, url = '' }: IncomingMessage): boolean {
   return method === 'GET' && WATCH_URL.test(url)
+}
+
+/** Whether the proxy sent the request to itself, to write a registration. Its `Host` is a placeholder. */
+export function isOwnRequest({ socket }: IncomingMessage): boolean {
+  return !(socket instanceof Socket)
 }
 
 /** The member changed nothing. It is cut off from the cluster, so it cannot tell whether this login or its permission is just too new. */
@@ -113,7 +119,10 @@ export class ProxiedRequest implements Dispatcher.DispatchHandler {
     this.#body = body
     this.#urls = urls
     this.#isWatch = isWatch
-    const raw = isFromBrowser(request.headers) ? withHostForwarded(request.rawHeaders) : request.rawHeaders
+    const raw =
+      isFromBrowser(request.headers) || isOwnRequest(request)
+        ? withHostForwarded(request.rawHeaders)
+        : request.rawHeaders
     this.#headers = requestHeaders(raw, request.socket.remoteAddress, body?.length ?? 0, context.proxyId)
     const defaultAuthorization = request.headers.authorization === undefined ? context.login?.() : undefined
     if (defaultAuthorization !== undefined) this.#headers.push('Authorization', defaultAuthorization)

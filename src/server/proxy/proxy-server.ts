@@ -2,11 +2,12 @@
  * A server that stores no data and forwards requests to the members of a cluster.
  *
  * It serves a few endpoints itself, enforces the limits, and wires together `proxied-request.ts`, `consul-read.ts`,
- * `member-list-refresher.ts` and `failover.ts`.
+ * `agent-api.ts`, `member-list-refresher.ts` and `failover.ts`.
  */
 
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { LocalAgentOptions } from '../../agents/consul/local-agent.ts'
 import { EndpointSelector, shuffled } from '../../client/failover/endpoint-selector.ts'
 import { IDENTIFY_HEADER } from '../../client/failover/fetch-identity.ts'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
@@ -16,21 +17,27 @@ import { Listeners, type MakeSecureServer } from '../../http/connections/listene
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
 import { send, sendAndClose, sendMessage, TEXT_HEADERS, TEXT_TYPE } from '../../http/response/send.ts'
 import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-identity.ts'
+import { resultWithin } from '../../platform/dns-cache.ts'
 import type { Log } from '../../platform/logger.ts'
 import { Metrics } from '../../platform/metrics.ts'
+import { AGENT_BODY_BYTES_MAX, AgentApi } from './agent-api.ts'
+import { agentRouteOf } from './agent-routes.ts'
 import { collectBody } from './body.ts'
 import { ConsulRead, type ConsulReadContext, OUTAGE_LIMITS, type OutageLimits, parseConsulRead } from './consul-read.ts'
 import { Failover } from './failover.ts'
 import { PROXY_CHAIN_HEADER } from './headers.ts'
 import { LastResponses } from './last-responses.ts'
 import { MemberListRefresher, type ProxyMemberList } from './member-list-refresher.ts'
-import { isWatchRequest, ProxiedRequest, type ProxyContext } from './proxied-request.ts'
+import { isOwnRequest, isWatchRequest, ProxiedRequest, type ProxyContext } from './proxied-request.ts'
+import { reportRefusal } from './report-refusal.ts'
 import { Upstreams, type UpstreamTls } from './upstreams.ts'
 import { WaitingReads } from './waiting-reads.ts'
 
 export interface ProxyServerOptions {
   /** Forwards only GET requests. */
   readonly isReadonly: boolean
+  /** How to take Consul's registrations. Without it, or if the proxy is read-only, they are refused. */
+  readonly agent?: Omit<LocalAgentOptions, 'connect' | 'log'>
   /** The initial URLs from which the member list is fetched. */
   readonly peerUrls: readonly string[]
   /** The URLs from the configuration, which alone may switch the proxy to another cluster. Defaults to `peerUrls`. */
@@ -75,6 +82,8 @@ type DropReason = Parameters<ProxyContext['onFinished']>[1]
 
 const PROXY_CONFIG_PATH = '/v2/config/local/proxy'
 const OUTAGE_WARNING_INTERVAL_MS = 60_000
+/** How long saved registrations wait for the first list of members, so that a normal start logs no outage. */
+const RESUME_DELAY_MS_MAX = 1_000
 
 /** One proxy, with any number of listeners. It starts fetching the member list as soon as it is constructed. */
 export class ProxyServer {
@@ -92,6 +101,7 @@ export class ProxyServer {
   readonly #dropCounts = new Map<string, number>()
   readonly #context: ProxyContext
   readonly #consulContext: ConsulReadContext
+  readonly #agentApi: AgentApi
   /** The open watch responses. */
   readonly #watches = new Set<ServerResponse>()
   /** Advertised member URLs that loop back to this proxy, and have been logged. */
@@ -170,8 +180,16 @@ export class ProxyServer {
       hasCertificateFor: options.hasCertificateFor,
       cors: this.#cors,
     }
-    const listener = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), browserOptions)
+    const checked = withHostCheck(options.hostWhitelist ?? [], this.#serve.bind(this), browserOptions)
+    const listener: typeof checked = (request, response) =>
+      isOwnRequest(request) ? this.#serve(request, response) : checked(request, response)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
+    const agent = options.isReadonly ? undefined : options.agent
+    this.#agentApi = new AgentApi({
+      agent: agent && { ...agent, connect: () => this.#listeners.connect(), log },
+      report: (name, caller) => reportRefusal(this.#context, this.#failover.availableUrls(), name, caller),
+      log,
+    })
     this.#registerMetrics()
     void this.#memberList.refresh()
   }
@@ -181,6 +199,12 @@ export class ProxyServer {
     return this.#listeners.listen(urls)
   }
 
+  /** Takes up the saved registrations. Call it once, after `listen`. Rejects if their folder cannot be read. */
+  async resumeRegistrations(): Promise<void> {
+    await resultWithin(RESUME_DELAY_MS_MAX, this.hasMembers)
+    await this.#agentApi.resume()
+  }
+
   /** The client URLs, with the ports that were actually bound. */
   addresses(): readonly URL[] {
     return this.#listeners.addresses()
@@ -188,6 +212,7 @@ export class ProxyServer {
 
   /** Stops accepting connections and closes watches. Other requests may finish, and are aborted after `graceMs`. */
   async close(graceMs: number): Promise<void> {
+    await this.#agentApi.close()
     this.#isClosing = true
     // As on a member: clients reconnect when a watch is closed.
     for (const response of this.#watches) response.destroy()
@@ -203,7 +228,12 @@ export class ProxyServer {
     if (this.#isClosing) response.shouldKeepAlive = false
     const method = request.method ?? 'GET'
     const [path] = (request.url ?? '').split('?', 1)
-    if (path === PROXY_CONFIG_PATH) {
+    const agentRoute = agentRouteOf(request)
+    if (agentRoute !== undefined) {
+      this.#withBody(response, AGENT_BODY_BYTES_MAX, (body = Buffer.alloc(0)) => {
+        void this.#agentApi.serve(agentRoute, request, response, body.toString())
+      })
+    } else if (path === PROXY_CONFIG_PATH) {
       request.resume()
       const body = `${JSON.stringify({ endpoints: this.#failover.availableUrls() })}\n`
       if (method === 'GET') send(response, 200, ['Content-Type', TEXT_TYPE], body)
@@ -220,7 +250,9 @@ export class ProxyServer {
       else send(response, 200, identityHeaders(identity), '')
     } else if (this.#options.isReadonly && method !== 'GET') {
       request.resume()
-      send(response, 501, [], '')
+      // The v2 API gets the empty body of etcd's proxy.
+      if (path?.startsWith('/v1/')) send(response, 501, TEXT_HEADERS, 'This muster proxy is read-only.\n')
+      else send(response, 501, [], '')
     } else this.#forward(method, request, response)
   }
 
@@ -241,26 +273,12 @@ export class ProxyServer {
     }
     this.#requestCounts.set(method, (this.#requestCounts.get(method) ?? 0) + 1)
     this.#inFlight += 1
-    let bytes = 0
     response.once('close', () => {
       this.#inFlight -= 1
-      this.#bodyBudget.release(request.socket, bytes)
     })
-    collectBody(request, this.#limits.bodyBytesMax, this.#bodyBudget, (result) => {
-      if ('rejection' in result) {
-        const [status, text] = result.rejection === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
-        const type = ['Content-Type', 'application/json']
-        sendAndClose(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
-        return
-      }
-      bytes = result.body?.length ?? 0
-      if (response.destroyed) {
-        this.#bodyBudget.release(request.socket, bytes)
-        bytes = 0
-        return
-      }
+    this.#withBody(response, this.#limits.bodyBytesMax, (received) => {
       // The response to a GET does not depend on its body, and not every member would read it.
-      const body = method === 'GET' || method === 'HEAD' ? undefined : result.body
+      const body = method === 'GET' || method === 'HEAD' ? undefined : received
       const proxied = new ProxiedRequest(
         this.#context,
         request,
@@ -271,6 +289,15 @@ export class ProxyServer {
       )
       const read = parseConsulRead(request)
       this.#failover.run(proxied, response, read && new ConsulRead(this.#consulContext, read, proxied, response))
+    })
+  }
+
+  #withBody(response: ServerResponse, bytesMax: number, serve: (body: Buffer | undefined) => void): void {
+    collectBody(response, bytesMax, this.#bodyBudget, (result) => {
+      if ('body' in result) return serve(result.body)
+      const [status, text] = result.rejection === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
+      const type = ['Content-Type', 'application/json']
+      sendAndClose(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
     })
   }
 
@@ -332,6 +359,8 @@ export class ProxyServer {
     metrics.counter('muster_proxy_stale_responses_total', stale, () => this.#staleResponseCount)
     const waiting = "Reads of Consul's API that wait for a member to come back."
     metrics.gauge('muster_proxy_reads_waiting', waiting, () => this.#consulContext.waitingReads.count)
+    const registered = "Instances that are registered at this proxy through Consul's API."
+    metrics.gauge('muster_proxy_registrations', registered, () => this.#agentApi.registrationCount)
     metrics.gauge('muster_proxy_endpoints', 'Client URLs of members.', () => this.#endpoints.all.length)
     const available = 'Client URLs that are asked now.'
     metrics.gauge('muster_proxy_endpoints_available', available, () => this.#failover.availableUrls().length)

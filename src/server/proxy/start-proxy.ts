@@ -3,8 +3,10 @@
  * defines the start and stop order.
  */
 
+import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
+import { LOOPBACK } from '../../client/failover/endpoints.ts'
 import { fetchListing } from '../../peer/listing.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { messageOf } from '../../platform/coded-error.ts'
@@ -13,6 +15,7 @@ import { openFilesMax } from '../../platform/supervisor/open-files-limit.ts'
 import { StoreError } from '../../store/errors.ts'
 import { peerUrlsOf, resolvePeers } from '../bootstrap/initial-cluster.ts'
 import type { Config, InitialClusterMember } from '../config/config.ts'
+import { OPTIONS } from '../config/options.ts'
 import type { RunningServer } from '../running.ts'
 import { advertisedHosts, listenAll } from '../start/listen.ts'
 import { checkProxySecurity } from '../tls/security-checks.ts'
@@ -20,7 +23,7 @@ import type { TlsRole } from '../tls/settings.ts'
 import { TlsSide } from '../tls/tls-side.ts'
 import { readClusterFile, writeClusterFile } from './cluster-file.ts'
 import { optionsFromConnectionFile } from './connection-file-options.ts'
-import { ProxyServer } from './proxy-server.ts'
+import { ProxyServer, type ProxyServerOptions } from './proxy-server.ts'
 
 /** The shutdown timeout for draining in-flight requests. */
 const DRAIN_MS_MAX = 1500
@@ -59,14 +62,15 @@ export async function startProxy(
       log.warn({ err: error }, 'cannot remember where the members are: the next start asks those of the options')
     })
   }
+  const throwUnusable = (error: unknown): never => {
+    const message = `cannot use "${dataDir}" as data directory: ${messageOf(error)}`
+    throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', message, { cause: error })
+  }
   // Write the file now, so that the next start is also as a proxy, even if no member has responded by then.
-  if (connectionOptions === undefined)
-    await writeClusterFile(dataDir, saved ?? { peerUrls }).catch((error: unknown) => {
-      const message = `cannot use "${dataDir}" as data directory: ${messageOf(error)}`
-      throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', message, { cause: error })
-    })
+  if (connectionOptions === undefined) await writeClusterFile(dataDir, saved ?? { peerUrls }).catch(throwUnusable)
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
+    agent: agentOptionsOf(config),
     peerUrls,
     configuredUrls: saved === undefined ? peerUrls : configuredPeerUrls(config),
     findPeers: config.discoverySrv === '' ? undefined : () => resolvePeers(config, { log }),
@@ -113,7 +117,9 @@ export async function startProxy(
     resolveFinished(undefined)
   }
   return {
-    ready: listenAll(config.listenClientUrls, (urls) => proxy.listen(urls), log).then(() => proxy.hasMembers),
+    ready: listenAll(config.listenClientUrls, (urls) => proxy.listen(urls), log)
+      .then(() => proxy.resumeRegistrations().catch(throwUnusable))
+      .then(() => proxy.hasMembers),
     finished,
     stop: () => {
       stopping ??= stop()
@@ -124,6 +130,15 @@ export async function startProxy(
       const urls = proxy.addresses().map(({ origin }) => origin)
       return `${kind} "${config.name}" serves clients at ${urls.join(', ')} for the members at ${peerUrls.join(', ')}`
     },
+  }
+}
+
+function agentOptionsOf(config: Config): NonNullable<ProxyServerOptions['agent']> {
+  return {
+    // Proxies for several services often share a working directory, and with it the default data directory.
+    folder: join(resolve(config.dataDir), 'proxy', `registrations-${config.listenClientUrls[0]?.port}`),
+    node: config.name === OPTIONS.name.defaultValue ? hostname() : config.name,
+    address: config.advertiseClientUrls.find(({ href }) => !LOOPBACK.test(href))?.host,
   }
 }
 

@@ -3,4 +3,6 @@ import type { Diagnosis } from '../../../platform/public-reason.ts'
 
 export interface CheckResult extends Diagnosis {
   readonly status: 'passing' | 'warning' | 'critical'
+  /** The name of the check, if it is not the service's own. */
+  readonly check?: string
 }
