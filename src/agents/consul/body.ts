@@ -27,9 +27,8 @@ function goStruct<Entries extends v.ObjectEntries>(entries: Entries) {
   return v.pipe(RECORD, v.transform(normalize), v.object(entries))
 }
 
-/** A field that may be present only as an object whose own fields are not set. */
 function unsupported(advice: string) {
-  return v.optional(v.custom((value) => isRecord(value) && Object.values(value).every(isUnset), advice))
+  return v.optional(v.never(advice))
 }
 
 const TEXT = v.optional(v.string())
@@ -46,7 +45,7 @@ const DURATION = v.optional(
 
 const NO_COMMANDS = unsupported('the proxy runs no commands: use "muster register"')
 const OTHER_KIND = unsupported('not supported: use HTTP, TCP, GRPC or TTL')
-const NO_MESH = unsupported('muster has no service mesh: leave it out')
+const NO_MESH = 'muster has no service mesh: leave it out'
 const NO_TENANTS = v.optional(v.literal('default', 'muster has only "default": leave it out'))
 
 const CHECK = goStruct({
@@ -92,8 +91,9 @@ const SERVICE = goStruct({
   Weights: v.optional(goStruct({ Passing: v.optional(COUNT) })),
   Check: v.optional(CHECK),
   Checks: v.optional(v.pipe(v.array(CHECK), v.maxLength(CHECKS_MAX, `at most ${CHECKS_MAX} are allowed`)), []),
-  Kind: NO_MESH,
-  Connect: NO_MESH,
+  Kind: unsupported(NO_MESH),
+  // An empty `SidecarService` asks for a sidecar with all defaults.
+  Connect: v.optional(v.custom((fields) => isRecord(fields) && !Object.values(fields).some(Boolean), NO_MESH)),
   Namespace: NO_TENANTS,
   Partition: NO_TENANTS,
 })

@@ -152,7 +152,8 @@ export class LocalAgent {
     await this.#authorize(caller, instance)
     const hasChanged = checkOf(instance)?.result?.status !== status
     checkOf(instance)?.heartbeat(status, note)
-    if (instance.isRefused) throw deniedError(instance)
+    const { storeRefusal } = instance
+    if (storeRefusal !== undefined) throw new Refusal('denied', `the cluster refuses this instance: ${storeRefusal}`)
     if (hasChanged) await this.#waitForStore(instance.untilStored())
   }
 

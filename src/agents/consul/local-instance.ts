@@ -58,9 +58,10 @@ export class LocalInstance {
     this.checks = definition.checks.map((check) => new RunningCheck(check, () => this.#publish()))
   }
 
-  /** Whether the store answers, but no longer accepts the instance's keys. */
-  get isRefused(): boolean {
-    return this.#context.logins.find(this.saved.login)?.statusOf(this.#key)?.store === 'refused'
+  /** Why the store refuses the instance's keys, as after its token was revoked. Undefined if it does not. */
+  get storeRefusal(): string | undefined {
+    const status = this.#context.logins.find(this.saved.login)?.statusOf(this.#key)
+    return status?.store === 'refused' ? status.error : undefined
   }
 
   /** Whether both write the same keys with the same login, so that one can take over from the other without a gap. */

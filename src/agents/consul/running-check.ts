@@ -31,6 +31,7 @@ export class RunningCheck {
   readonly #onChange: () => void
   #checker: Checker | undefined
   #expiryTimer: NodeJS.Timeout | undefined
+  #isStopped = false
 
   constructor(definition: CheckDefinition, onChange: () => void) {
     this.definition = definition
@@ -56,11 +57,13 @@ export class RunningCheck {
   }
 
   heartbeat(status: CheckStatus, note: string): void {
+    if (this.#isStopped) return
     this.#restartTtl()
     this.#setTtlResult({ status, reason: HEARTBEAT_REASONS[status] }, note.slice(0, NOTE_CHARS_MAX))
   }
 
   stop(): void {
+    this.#isStopped = true
     clearTimeout(this.#expiryTimer)
     void this.#checker?.close()
   }

@@ -13,6 +13,7 @@ import { clientOf } from '../../http/clients/client-table.ts'
 import { consulTokenOf } from '../../http/consul/service-access.ts'
 import { JSON_TYPE, send, TEXT_HEADERS } from '../../http/response/send.ts'
 import { HttpError } from '../../http/routing/errors.ts'
+import { decodeText, TextError } from '../../platform/decode-text.ts'
 import type { Log } from '../../platform/logger.ts'
 import { AGENT_PREFIX, type AgentRoute, REGISTER_ROUTE } from './agent-routes.ts'
 
@@ -65,11 +66,13 @@ export class AgentApi {
   }
 
   /** Never rejects. */
-  async serve(route: AgentRoute, request: IncomingMessage, response: ServerResponse, body: string): Promise<void> {
+  async serve(route: AgentRoute, request: IncomingMessage, response: ServerResponse, bytes: Buffer): Promise<void> {
     if (request.method !== route.method)
       return send(response, 405, ['Allow', route.method, ...TEXT_HEADERS], `use the method ${route.method}\n`)
     const address = clientOf(request.socket)
+    let body = ''
     try {
+      body = decodeText(bytes)
       const json = await this.#run(route, request, body)
       if (json === undefined) send(response, 200, [], '')
       else send(response, 200, ['Content-Type', JSON_TYPE], `${JSON.stringify(json)}\n`)
@@ -97,6 +100,7 @@ export class AgentApi {
 
   #toHttpError(error: unknown): HttpError {
     if (error instanceof Refusal) return new HttpError(STATUSES[error.kind], error.message)
+    if (error instanceof TextError) return new HttpError(400, `cannot read the body: ${error.message}`)
     if (error instanceof HttpError) return error
     this.#options.log.error({ err: error }, "a request to Consul's agent API failed")
     return new HttpError(500, 'the request failed: see the log of the proxy')

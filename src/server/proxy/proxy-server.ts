@@ -1,5 +1,5 @@
 /**
- * A server that stores no data and forwards requests to the members of a cluster.
+ * A server that stores no keys and forwards requests to the members of a cluster.
  *
  * It serves a few endpoints itself, enforces the limits, and wires together `proxied-request.ts`, `consul-read.ts`,
  * `agent-api.ts`, `member-list-refresher.ts` and `failover.ts`.
@@ -231,7 +231,7 @@ export class ProxyServer {
     const agentRoute = agentRouteOf(request)
     if (agentRoute !== undefined) {
       this.#withBody(response, AGENT_BODY_BYTES_MAX, (body = Buffer.alloc(0)) => {
-        void this.#agentApi.serve(agentRoute, request, response, body.toString())
+        void this.#agentApi.serve(agentRoute, request, response, body)
       })
     } else if (path === PROXY_CONFIG_PATH) {
       request.resume()
