@@ -60,6 +60,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'locks.md': 'tests/e2e/manual/service-pages.test.ts',
   'members.md': 'tests/e2e/manual/members-page.test.ts',
   'migration.md': 'tests/e2e/manual/migration-page.test.ts',
+  'move-from-consul.md': 'tests/e2e/consul/move-page.test.ts',
   'patroni.md': 'tests/clients/patroni-page.test.ts',
   'production.md': 'tests/e2e/manual/production-page.test.ts',
   'programs.md': 'tests/e2e/manual/programs-page.test.ts',
