@@ -17,6 +17,9 @@ import { quote, Refusal } from './refusal.ts'
 const INTERVAL_MS_MIN = 1_000
 const TIMEOUT_MS_DEFAULT = 10_000
 
+/** `0.0.0.0` or `::`, which programs take from their listener by mistake. */
+const ANY_ADDRESS = /^(0\.0\.0\.0|[0:]+)$/
+
 /** The machine on which a program runs. */
 export interface Machine {
   /** Its name in the catalog. */
@@ -79,6 +82,8 @@ function serviceOf(body: ServiceBody, id: string, { node, address }: Machine, tt
   const service = resolveService({ ...options, ...(host && { host }), ...(weight && { weight }) }, ttl)
   const { instance } = service
   if (!isHost(instance.host)) throw new Refusal('invalid', `Address: ${quote(instance.host)} is not a host`)
+  if (ANY_ADDRESS.test(instance.host))
+    throw new Refusal('invalid', `Address: callers cannot connect to ${instance.host}: give this machine's own`)
   const tagged = Object.entries(body.TaggedAddresses ?? {}).map(([tag, { Address, Port }]) => [
     tag,
     { address: Address, port: Port },

@@ -4,7 +4,7 @@
  */
 
 import { TOKEN_PATTERN } from '../../api.ts'
-import { registrationKeysOf } from '../../catalog/layouts/keys.ts'
+import { metaDirectory } from '../../catalog/layouts/services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { resolveRegistrationOptions } from '../../catalog/settings.ts'
 import { MusterClient } from '../../client/client.ts'
@@ -70,17 +70,14 @@ export class Logins {
     await closeSession(session)
   }
 
-  /** Asks the cluster whether a login may read or write the keys of an instance. It changes nothing. */
-  async permission(login: string, access: 'read' | 'write', instance: ServiceInstance): Promise<Permission> {
+  /** Asks the cluster whether a login may read or write the record of an instance. It changes nothing. */
+  async permission(login: string, access: 'read' | 'write', { name, id }: ServiceInstance): Promise<Permission> {
     await using client = this.#openClient(login)
     const store = createKeyStore(client, PERMISSION_MS_MAX)
     const signal = AbortSignal.timeout(PERMISSION_MS_MAX)
+    const path = `${metaDirectory(SETTINGS.prefix, name)}/${id}`
     try {
-      for (const { path } of registrationKeysOf(instance, SETTINGS.layouts, {
-        ...SETTINGS,
-        exposedPort: instance.port,
-      }))
-        await (access === 'read' ? store.read(path, signal) : store.removeIfValue(path, IMPOSSIBLE_VALUE, signal))
+      await (access === 'read' ? store.read(path, signal) : store.removeIfValue(path, IMPOSSIBLE_VALUE, signal))
       return 'granted'
     } catch (error) {
       if (error instanceof ApiError && error.status === 401) return 'denied'

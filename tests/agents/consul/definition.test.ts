@@ -44,6 +44,8 @@ test.for([
   [{ Name: '../config' }, 'it refers to another directory'],
   [{ ID: 'a/b' }, 'it contains a slash'],
   [{ Address: 'a@b' }, 'is not a host'],
+  [{ Address: '0.0.0.0' }, 'callers cannot connect to 0.0.0.0'],
+  [{ Address: '[::]' }, 'callers cannot connect to ::'],
   [{ Kind: 'connect-proxy' }, 'no service mesh'],
   [{ Connect: { SidecarService: {} } }, 'no service mesh'],
   [{ Namespace: 'team' }, 'only "default"'],
