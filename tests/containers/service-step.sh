@@ -92,6 +92,12 @@ step_units() {
   eventually ip netns exec b curl --silent --noproxy '*' --fail http://127.0.0.1:9000/
   eventually ip netns exec b sh -c 'dig +short @127.0.0.1 shop.service.muster | grep 10.0.0.3'
   eventually ip netns exec b sh -c "curl --silent --noproxy '*' http://127.0.0.1:8500/v1/health/service/shop | grep 10.0.0.3"
+  # A program's registration is saved within the unit's sandbox, and outlasts a restart of the unit.
+  local agent=(ip netns exec b curl --silent --show-error --fail --noproxy '*' --header "X-Consul-Token: $(muster token add shop | grep -o 'muster_[0-9a-f]*')")
+  "${agent[@]}" -X PUT --data '{"Name": "shop", "ID": "old", "Port": 1, "Check": {"TTL": "1h"}}' http://127.0.0.1:8500/v1/agent/service/register
+  on b systemctl restart muster-proxy
+  eventually "${agent[@]}" -X PUT http://127.0.0.1:8500/v1/agent/check/fail/service:old
+  "${agent[@]}" -X PUT http://127.0.0.1:8500/v1/agent/service/deregister/old
   on b 'muster snapshot status /var/lib/muster-backup/*.snap && systemctl list-timers | grep muster-backup.service'
 
   on c systemctl stop muster-run@shop

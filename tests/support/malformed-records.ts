@@ -40,6 +40,11 @@ export async function oddKeys(port: number, count: number): Promise<(readonly [s
   const fields = {
     ...{ weight: number, priority: number, ttl: number, id: text, name: text, proto: text, status: text },
     ...{ since: text, text, agent: text, reason: text, check: text, tags: fc.oneof(fc.array(text), text) },
+    node: text,
+    taggedAddresses: fc.oneof(
+      fc.dictionary(fc.constantFrom(...TEXTS), fc.oneof(fc.record({ address: text, port: number }), text)),
+      text,
+    ),
     attrs: fc.oneof(fc.dictionary(fc.constantFrom(...TEXTS), text), text),
   }
   const record = (more) => JSON.stringify({ host: '127.0.0.1', port, ...more })
