@@ -1,13 +1,20 @@
 /**
  * The layout around every page: the navigation, the cluster selector and the login status.
  *
- * Each page in `pages/` is loaded when it is first opened, and runs inside an error boundary so that its failure does not break the layout.
+ * Each page in `pages/` runs inside an error boundary so that its failure does not break the layout.
  */
 
-import { signal, useSignal, useSignalEffect } from '@preact/signals'
+import { computed, signal, useSignal, useSignalEffect } from '@preact/signals'
 import type { ComponentChildren, ComponentType } from 'preact'
 import { useErrorBoundary } from 'preact/hooks'
 import { setLoginPrompt } from './api/http.ts'
+import { ClusterPage } from './pages/cluster/page.tsx'
+import { KeysPage } from './pages/keys/page.tsx'
+import { LivePage } from './pages/live/page.tsx'
+import { RolloutsPage } from './pages/rollouts/page.tsx'
+import { ServicesPage } from './pages/services/page.tsx'
+import { ServicePage } from './pages/services/single-service/page.tsx'
+import { UsersPage } from './pages/users/page.tsx'
 import { setting } from './parts/hooks.ts'
 import { LoginDialog, pendingLogin, promptForLogin } from './parts/login.tsx'
 import { Notice } from './parts/notice.tsx'
@@ -20,24 +27,21 @@ interface PageEntry {
   readonly title: string
   /** For a page that is not in the navigation, the page that links to it. It uses that page's styles. */
   readonly parent?: string
-  load(): Promise<ComponentType>
+  readonly Page: ComponentType
 }
 
 const PAGES: readonly PageEntry[] = [
-  { name: 'cluster', title: 'Cluster', load: async () => (await import('./pages/cluster/page.tsx')).ClusterPage },
-  { name: 'keys', title: 'Keys', load: async () => (await import('./pages/keys/page.tsx')).KeysPage },
-  { name: 'services', title: 'Services', load: async () => (await import('./pages/services/page.tsx')).ServicesPage },
-  {
-    name: 'service',
-    title: 'Service',
-    parent: 'services',
-    load: async () => (await import('./pages/services/single-service/page.tsx')).ServicePage,
-  },
-  { name: 'rollouts', title: 'Rollouts', load: async () => (await import('./pages/rollouts/page.tsx')).RolloutsPage },
-  { name: 'live', title: 'Live', load: async () => (await import('./pages/live/page.tsx')).LivePage },
-  { name: 'users', title: 'Users', load: async () => (await import('./pages/users/page.tsx')).UsersPage },
+  { name: 'cluster', title: 'Cluster', Page: ClusterPage },
+  { name: 'keys', title: 'Keys', Page: KeysPage },
+  { name: 'services', title: 'Services', Page: ServicesPage },
+  { name: 'service', title: 'Service', parent: 'services', Page: ServicePage },
+  { name: 'rollouts', title: 'Rollouts', Page: RolloutsPage },
+  { name: 'live', title: 'Live', Page: LivePage },
+  { name: 'users', title: 'Users', Page: UsersPage },
 ]
 const DEFAULT_PAGE = PAGES[0] as PageEntry
+
+const currentPage = computed(() => PAGES.find(({ name }) => name === page.value) ?? DEFAULT_PAGE)
 
 /** Incremented to remount the current page after a different user has logged in. */
 const remountCount = signal(0)
@@ -45,29 +49,11 @@ const remountCount = signal(0)
 setLoginPrompt(promptForLogin)
 
 export function Shell() {
-  const loadedPage = useSignal<{ readonly entry: PageEntry; readonly Page: ComponentType } | undefined>(undefined)
-  const errorMessage = useSignal('')
   useSignalEffect(() => {
-    const entry = PAGES.find(({ name }) => name === page.value) ?? DEFAULT_PAGE
-    document.title = `${entry.title} · ${cluster.value.name || 'muster'}`
-    // Pages may finish loading in a different order than they were requested in.
-    let isCurrent = true
-    entry.load().then(
-      (Page) => {
-        if (!isCurrent) return
-        loadedPage.value = { entry, Page }
-        errorMessage.value = ''
-      },
-      (error: unknown) => {
-        if (isCurrent) errorMessage.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
-      },
-    )
-    return () => {
-      isCurrent = false
-    }
+    document.title = `${currentPage.value.title} · ${cluster.value.name || 'muster'}`
   })
-  const current = loadedPage.value
-  const section = current?.entry.parent ?? current?.entry.name
+  const current = currentPage.value
+  const section = current.parent ?? current.name
   return (
     <>
       {/* This is a button instead of a link, because the URL fragment selects the page. */}
@@ -91,12 +77,9 @@ export function Shell() {
       </header>
       <StaleWarning />
       <main id="main" data-page={section} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
-        {errorMessage.value !== '' && <Notice kind="bad">{errorMessage.value}</Notice>}
-        {current !== undefined && (
-          <ErrorBoundary key={`${cluster.value.base} ${current.entry.name} ${remountCount.value}`}>
-            <current.Page />
-          </ErrorBoundary>
-        )}
+        <ErrorBoundary key={`${cluster.value.base} ${current.name} ${remountCount.value}`}>
+          <current.Page />
+        </ErrorBoundary>
       </main>
     </>
   )

@@ -48,7 +48,8 @@ async function writeConsole(folder) {
     dir: folder,
     minify: true,
     comments: { legal: false },
-    chunkFileNames: 'parts/[name]-[hash].js',
+    // One script. A chunk could not be fetched during an outage or after an upgrade, and a browser never retries a failed import.
+    codeSplitting: false,
   })
   for (const name of ['index.html', 'icon.svg']) writeFileSync(join(folder, name), readFileSync(join(sources, name)))
   const styles = [

@@ -3,7 +3,6 @@
  *
  * Starts and stops the browser, and fails the test if the page reports an error. The tests perform the actions on the page.
  */
-import { setTimeout as delay } from 'node:timers/promises'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { onFileFinished } from './scratch.ts'
@@ -88,11 +87,6 @@ async function slowDown(page: Page): Promise<void> {
       lag().then(() => dispatchEvent(new HashChangeEvent('hashchange')))
     })
   }`)
-  // Code that is loaded on demand does not go through `fetch`.
-  await page.route(/\/parts\//, async (route) => {
-    await delay(Math.random() * 2 * LAG_MS)
-    await route.fallback()
-  })
 }
 
 async function launch(): Promise<Browser> {

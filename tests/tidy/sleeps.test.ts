@@ -27,7 +27,6 @@ const PAUSES = {
     'e2e/recovery/killed-disk.test.ts': 1,
     'faults/faults.ts': 3,
     'faults/round.ts': 1,
-    'support/browser.ts': 1,
     'support/fence-rig.ts': 3,
   },
   'until an expiration time that the server has stated': { 'diff/due.ts': 1 },

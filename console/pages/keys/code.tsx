@@ -1,4 +1,4 @@
-/** A component that shows a value, or a diff of two versions, in CodeMirror. CodeMirror is loaded on first use. */
+/** A component that shows a value, or a diff of two versions, in CodeMirror. CodeMirror is initialized on first use. */
 import { useEffect, useRef } from 'preact/hooks'
 import type { CodeView } from './code-view.ts'
 import type { ValueFormat } from './formats.ts'

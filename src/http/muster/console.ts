@@ -4,6 +4,7 @@
  * The files are read on the first request. The console's pages use only the public API.
  */
 
+import { hash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { extname, join } from 'node:path'
@@ -38,14 +39,18 @@ const SECURITY_HEADERS = {
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
 }
-/** For files whose names change with their contents. */
-const CACHE_FOREVER = 'public, max-age=31536000, immutable'
+
+interface ConsoleFile {
+  readonly zipped: Buffer
+  /** Lets a browser keep its copy until an upgrade changes the file. It is weak, because both encodings share it. */
+  readonly etag: string
+}
 
 /** Registers the routes, unless the console is off. */
 export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutesOptions): Promise<void> {
   const { mode, folder, clusters } = options
   if (mode === 'off') return
-  let files: ReadonlyMap<string, Buffer> | undefined
+  let files: ReadonlyMap<string, ConsoleFile> | undefined
   app.all('/', FOR_ANYONE, ({ raw }, reply) => {
     // Other clients get etcd's 404.
     if (isNavigation(raw)) reply.header('vary', 'Accept').redirect(PATH.slice(1))
@@ -60,13 +65,15 @@ export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutes
     if (files.size === 0)
       return reply.code(404).type('text/plain').send('the console was not built: npm run build does it\n')
     const name = wildcardOf(request) || 'index.html'
-    const zipped = files.get(name)
-    if (zipped === undefined) return replyNotFound(reply)
+    const file = files.get(name)
+    if (file === undefined) return replyNotFound(reply)
+    const { zipped, etag } = file
+    reply.headers({ ...SECURITY_HEADERS, vary: 'Accept-Encoding', 'cache-control': 'no-cache', etag })
+    if (request.headers['if-none-match'] === etag) return reply.code(304).send()
     const acceptsGzip = /\bgzip\b/.test(String(request.headers['accept-encoding']))
     const body = acceptsGzip ? zipped : gunzipSync(zipped)
     if (acceptsGzip) reply.header('content-encoding', 'gzip')
-    reply.headers({ ...SECURITY_HEADERS, vary: 'Accept-Encoding', 'content-length': body.length })
-    reply.header('cache-control', name.startsWith('parts/') ? CACHE_FOREVER : 'no-cache')
+    reply.header('content-length', body.length)
     return reply.type(TYPES[extname(name)] ?? 'application/octet-stream').send(body)
   }
   app.route({ method: ['GET', 'HEAD'], url: `${PATH}*`, ...FOR_ANYONE, handler })
@@ -85,8 +92,13 @@ function isNavigation({ method, headers }: IncomingMessage): boolean {
 }
 
 /** Returns the gzipped files by name. Empty if the console has not been built. */
-function readFiles(folder: string): ReadonlyMap<string, Buffer> {
+function readFiles(folder: string): ReadonlyMap<string, ConsoleFile> {
   if (!existsSync(folder)) return new Map()
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.gz'))
-  return new Map(names.map((name) => [name.slice(0, -'.gz'.length), readFileSync(join(folder, name))]))
+  return new Map(names.map((name) => [name.slice(0, -'.gz'.length), readFile(join(folder, name))]))
+}
+
+function readFile(path: string): ConsoleFile {
+  const zipped = readFileSync(path)
+  return { zipped, etag: `W/"${hash('sha256', zipped, 'base64url')}"` }
 }

@@ -1,5 +1,5 @@
 /** Tests how the console's files and the redirect to the console are served to browsers and to other clients. */
-import { mkdir, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,9 +10,8 @@ import { scratchDir } from '../../support/scratch.ts'
 async function served(mode: ConsoleMode, isBuilt = true): Promise<string> {
   const folder = await scratchDir()
   if (isBuilt) {
-    await mkdir(join(folder, 'parts'))
     await writeFile(join(folder, 'index.html.gz'), gzipSync('<title>muster</title>'))
-    await writeFile(join(folder, 'parts', 'a-1.js.gz'), gzipSync('1'))
+    await writeFile(join(folder, 'console.js.gz'), gzipSync('1'))
   }
   const http = await startHttp({ console: { mode, folder } })
   onTestFinished(() => http.close())
@@ -32,17 +31,19 @@ test("GET / redirects a browser to the console, and returns etcd's 404 to other 
   }
 })
 
-test('sets a strict Content-Security-Policy, and marks only files with hashed names as immutable', async () => {
+test('sets a strict Content-Security-Policy, and sends a file again only if the browser has another version', async () => {
   const url = `${await served('read-only')}/muster/console`
   const page = await fetch(url)
   expect([page.status, await page.text()]).toEqual([200, '<title>muster</title>'])
   expect(page.headers.get('content-security-policy')).toMatch(/^default-src 'none'; .*frame-ancestors 'none'$/)
   expect(page.headers.get('cache-control')).toBe('no-cache')
-  const part = await fetch(`${url}/parts/a-1.js`, { headers: { 'accept-encoding': 'identity' } })
-  expect([await part.text(), part.headers.get('content-encoding')]).toEqual(['1', null])
-  expect(part.headers.get('cache-control')).toMatch(/immutable$/)
+  const script = await fetch(`${url}/console.js`, { headers: { 'accept-encoding': 'identity' } })
+  expect([await script.text(), script.headers.get('content-encoding')]).toEqual(['1', null])
+  const revalidate = async ({ headers }: Response) =>
+    (await fetch(`${url}/console.js`, { headers: { 'if-none-match': headers.get('etag') ?? '' } })).status
+  expect([await revalidate(script), await revalidate(page)]).toEqual([304, 200])
   expect(await (await fetch(`${url}/settings.json`)).json()).toEqual({ mode: 'read-only' })
-  expect((await fetch(`${url}/parts/a-2.js`)).status).toBe(404)
+  expect((await fetch(`${url}/missing.js`)).status).toBe(404)
 })
 
 test('returns 404 when the console is disabled, and a build hint when it has not been built', async () => {
