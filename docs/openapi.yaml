@@ -736,6 +736,23 @@ paths:
                 $ref: "#/components/schemas/Cluster"
         "400":
           $ref: "#/components/responses/Refusal"
+  /muster/v1/refused-registrations:
+    get:
+      tags:
+        - monitoring
+      operationId: getRefusedRegistrations
+      summary: List the Consul registrations that members have refused
+      responses:
+        "200":
+          description: The attempts at all members that answer.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/RefusedRegistrations"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/leader:
     post:
       tags:
@@ -1379,6 +1396,20 @@ paths:
         "429": { $ref: "#/components/responses/Text" }
         "500": { $ref: "#/components/responses/Text" }
         "503": { $ref: "#/components/responses/Text" }
+  /v1/agent/service/register:
+    put:
+      tags: [consul]
+      operationId: consulRegister
+      summary: Be refused a registration, which only a proxy takes
+      description: A member answers every caller with 501, and lists the attempt at `/muster/v1/refused-registrations`.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, properties: { Name: { type: string } } }
+      responses:
+        "501":
+          description: Point the program at a local `musterd --proxy on`.
+          content: { text/plain: { schema: { type: string } } }
   /v1/agent/self:
     get:
       tags: [consul]
@@ -2129,6 +2160,21 @@ components:
         dataBytes: { type: [integer, "null"] }
         alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
         digest: { type: string }
+    RefusedRegistrations:
+      type: object
+      required: [refused]
+      properties:
+        refused:
+          type: array
+          items:
+            type: object
+            required: [service, address, forwardedFor, count, lastMs]
+            properties:
+              service: { type: string, description: Untrusted text from the request. Empty if it named no service. }
+              address: { type: string, description: The address of the connection. }
+              forwardedFor: { type: [string, "null"], description: The last address in `X-Forwarded-For`. }
+              count: { type: integer }
+              lastMs: { type: number, description: "The time of the last attempt, in milliseconds since 1970." }
     Clients:
       type: object
       required: [seconds, busiest, refused]
@@ -2169,6 +2215,8 @@ components:
         electionMs: { type: integer }
         isFromInit:
           { type: boolean, description: The member that was asked runs from a folder that `muster init` wrote. }
+        refusedRegistrations:
+          { type: integer, description: The sum of the counts at `/muster/v1/refused-registrations`. }
         members: { type: array, items: { $ref: "#/components/schemas/ClusterMember" } }
     ClusterMember:
       type: object

@@ -193,3 +193,16 @@ export interface AccessChangeJson {
 
 /** This directory has a key for each member that runs with `--allow-downgrade`, or that was removed while it ran with that option. */
 export const ALLOW_DOWNGRADE_DIRECTORY = '/_muster_allow_downgrade'
+
+/** One caller's refused attempts to register one service through Consul's API. */
+export interface RefusedRegistrationJson {
+  /** Untrusted text from the request. Empty if it named no service. */
+  readonly service: string
+  /** The address of the connection. */
+  readonly address: string
+  /** The last address in `X-Forwarded-For`: the caller of a proxy. */
+  readonly forwardedFor: string | null
+  readonly count: number
+  /** The wall time of the last attempt. */
+  readonly lastMs: number
+}

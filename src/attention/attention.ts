@@ -3,6 +3,7 @@
 import { ApiReader, type HttpGet, TIMEOUT_MS, uncheckedText } from './api-reader.ts'
 import { checkCluster } from './cluster.ts'
 import type { AttentionItem, AttentionTopic, CheckFinding } from './item.ts'
+import { checkRegistrations } from './registrations.ts'
 import { checkRollouts } from './rollouts.ts'
 import { checkServices } from './services.ts'
 import { checkTokens } from './tokens.ts'
@@ -32,6 +33,7 @@ const CHECKS: readonly AttentionCheck[] = [
   { topic: 'service', subject: 'services', find: checkServices },
   { topic: 'rollout', subject: 'rollouts', find: checkRollouts },
   { topic: 'token', subject: 'tokens', find: checkTokens },
+  { topic: 'registration', subject: 'refused registrations', find: checkRegistrations },
   { topic: 'cluster', subject: 'CAs and backups', find: checkCluster },
 ]
 

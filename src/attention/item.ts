@@ -1,6 +1,6 @@
 /** The type of an item on the "needs attention" list of `muster status` and the console, and text helpers that all checks share. */
 
-export type AttentionTopic = 'service' | 'rollout' | 'token' | 'cluster'
+export type AttentionTopic = 'service' | 'registration' | 'rollout' | 'token' | 'cluster'
 
 export interface SuggestedStep {
   readonly text: string
@@ -10,7 +10,7 @@ export interface SuggestedStep {
 
 export interface AttentionItem {
   readonly topic: AttentionTopic
-  /** The name of the service or rollout group, or the token's id. For the cluster it is `ca` or `backup`. */
+  /** The name of the service or rollout group, or the token's id. For the cluster it is `ca` or `backup`. A registration's may be empty. */
   readonly name: string
   readonly severity: 'critical' | 'warning'
   readonly text: string

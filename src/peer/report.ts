@@ -18,7 +18,7 @@ export const LEADER_TRANSFER_PATH = '/muster/v1/peer/hand-over'
 
 /** Samples of each metric in one response: an hour's worth, with some margin. */
 const SAMPLES_MAX = 1024
-/** The most alarms, and the most followers, that are accepted in one response. */
+/** The most alarms, followers or refused registrations that are accepted in one response. */
 const ITEMS_MAX = 64
 const TEXT_CHARS_MAX = 2000
 
@@ -63,6 +63,14 @@ const METRIC_SERIES = v.object({
 })
 export type ReportMetricSeries = v.InferOutput<typeof METRIC_SERIES>
 
+const REFUSED_REGISTRATION = v.object({
+  service: TEXT,
+  address: TEXT,
+  forwardedFor: v.nullable(TEXT),
+  count: v.number(),
+  lastMs: v.number(),
+})
+
 /** A member's own report of its status. */
 const REPORT = v.object({
   role: v.picklist(['leader', 'follower', 'candidate', 'preCandidate']),
@@ -88,6 +96,8 @@ const REPORT = v.object({
    * Its peer port is reachable over a network without a certificate, and its options do not explicitly allow that. Absent if it runs 1.3.0.
    */
   isPeerPortOpen: v.exactOptional(v.boolean()),
+  /** Not for every reader of the cluster's report. Absent if it runs 1.3.0. */
+  refusedRegistrations: v.exactOptional(listOf(REFUSED_REGISTRATION, ITEMS_MAX)),
   /** On a leader: how much of the log each other member has. */
   followers: listOf(v.object({ id: MEMBER_ID, matchIndex: v.number() }), ITEMS_MAX),
   /** `now` has the latest sample of each metric, and `figures` the time series. */

@@ -3,10 +3,12 @@
  */
 
 import { IdentityFile } from '../disk/identity-file.ts'
+import { RefusedRegistrations } from '../http/consul/refusals.ts'
 import { EntryKind } from '../raft/types.ts'
 import { isOfKind } from '../store/commands/command-codec.ts'
 import { KeyIndexes } from './catalog/key-indexes.ts'
 import { MemberCatalog } from './catalog/member-catalog.ts'
+import { hasInstances } from './catalog/service-keys.ts'
 import { buildMemberPort } from './clients/build-member-port.ts'
 import { MemberDns } from './clients/dns.ts'
 import { buildHttpServer } from './clients/http-server.ts'
@@ -64,10 +66,12 @@ export async function assembleMember(
   const health = new HealthMonitors(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const memberPort = buildMemberPort(context, replication, health, telemetry.metrics)
+  const refusals = new RefusedRegistrations(log, (service) => hasInstances(replica.store.tree, service))
   const reporter = new MemberReporter({
     member: memberPort,
     replica,
     recentStats: telemetry.stats,
+    refusals,
     version,
     diskUsage,
     startupProgress,
@@ -92,6 +96,7 @@ export async function assembleMember(
     cluster,
     catalog,
     keyIndexes,
+    refusals,
     metrics: telemetry.metrics,
   })
   const dns = new MemberDns(config, log, {

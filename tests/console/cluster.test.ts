@@ -126,7 +126,7 @@ test('a background tab stops polling, and polls immediately when it becomes visi
   const page = await openConsole(cluster.urls[0] ?? '')
   let asked = 0
   page.on('request', (request) => {
-    if (request.url().includes('/muster/v1/cluster')) asked += 1
+    if (request.url().includes('/muster/v1/cluster?since=')) asked += 1
   })
   const turn = (state: string): Promise<void> =>
     page.evaluate((now) => {

@@ -1,6 +1,7 @@
 /** The interfaces through which the Consul routes read services and keys. `server/catalog/` implements them. */
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
 import type { KeyRange } from './key-range.ts'
+import type { RefusedRegistrations } from './refusals.ts'
 
 /** One service instance. It is immutable: a change creates a new object. */
 export interface ListedInstance {
@@ -63,5 +64,6 @@ export interface KeyIndexesPort {
 export interface ConsulSources {
   readonly catalog: CatalogPort
   readonly keyIndexes: KeyIndexesPort
+  readonly refusals: RefusedRegistrations
   readonly datacenter: string
 }

@@ -4,7 +4,7 @@
  * Errors are plain text. Unsupported Consul endpoints respond with a hint about what to use instead.
  */
 
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { UNCONFIRMED_HEADERS } from '../access/denial.ts'
 import { UNCONFIRMED_TEXT } from '../keys/responses.ts'
 import { JSON_TYPE, TEXT_HEADERS } from '../response/send.ts'
@@ -19,6 +19,7 @@ import { jsonText, LISTINGS } from './listings.ts'
 import type { ConsulSources } from './ports.ts'
 import type { ConsulQuery, FilterParam } from './query.ts'
 import { parseConsulQuery } from './query.ts'
+import { attemptOf, REFUSAL_LIMITS } from './refusals.ts'
 import { tokenToAuthorization } from './service-access.ts'
 import { ServiceSubjects } from './services.ts'
 import { SharedBodies } from './shared-bodies.ts'
@@ -27,11 +28,12 @@ type ConsulContext = RouteContext & ConsulSources & Pick<QueryDependencies, 'blo
 
 const FOR_READERS = { config: { access: 'reader', bodyBytesMax: 0 } } as const
 
+const PROXY_HINT = 'point the program at a local "musterd --proxy on"'
 const REGISTER_HINT = 'use "muster register" and "muster drain"'
 const READ_HINT = 'read /v1/health/service/NAME instead'
 /**
- * Hints for unsupported endpoints, by path prefix. The status is 501, because clients treat 404 as a missing key. Consul's npm package
- * shows a message only if it has fewer than 80 characters.
+ * Hints for unsupported endpoints, by path prefix. The first match counts. The status is 501, because clients treat 404 as a missing key,
+ * and Spring Cloud Consul 5 ignores every 4xx. Consul's npm package shows a message only if it has fewer than 80 characters.
  */
 const UNSUPPORTED_PATH_HINTS: Readonly<Record<string, string>> = {
   'kv/': 'write keys with "muster set" or at /v2/keys',
@@ -42,9 +44,16 @@ const UNSUPPORTED_PATH_HINTS: Readonly<Record<string, string>> = {
   snapshot: 'use "muster snapshot save"',
   operator: 'use "muster member" and "muster status"',
   event: 'watch a key at /v2/keys',
-  'agent/service/': REGISTER_HINT,
-  'agent/check/': REGISTER_HINT,
-  'agent/maintenance': REGISTER_HINT,
+  // A proxy does not serve these three either.
+  'agent/check/register': "put the check into the service's registration",
+  'agent/check/deregister': 'register the service again without the check',
+  'agent/maintenance': 'use "muster drain"',
+  'agent/service/register': PROXY_HINT,
+  'agent/service/deregister': PROXY_HINT,
+  'agent/service/maintenance': PROXY_HINT,
+  'agent/services': PROXY_HINT,
+  'agent/check/': PROXY_HINT,
+  'agent/checks': PROXY_HINT,
   'catalog/register': REGISTER_HINT,
   'catalog/deregister': REGISTER_HINT,
   ...Object.fromEntries(
@@ -75,8 +84,21 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
   })
   app.setNotFoundHandler(({ url }, reply) => {
     const [, hint] = Object.entries(UNSUPPORTED_PATH_HINTS).find(([start]) => url.startsWith(`/v1/${start}`)) ?? []
-    if (hint !== undefined) throw new HttpError(501, `This is muster, not Consul: ${hint}`)
-    replyNotFound(reply)
+    if (hint !== undefined) replyUnsupported(reply, hint)
+    else replyNotFound(reply)
+  })
+  const refuseRegistration = (request: FastifyRequest, reply: FastifyReply): void => {
+    context.refusals.record(attemptOf(request))
+    replyUnsupported(reply, PROXY_HINT)
+  }
+  app.put('/agent/service/register', {
+    // Neither a wrong token nor a long body may turn the 501 into a status that the client ignores.
+    config: { access: 'anyone', bodyBytesMax: REFUSAL_LIMITS.bodyBytesMax, skipsMethodNotAllowed: true },
+    errorHandler: (error, request, reply) => {
+      if (!(error instanceof Rejection)) throw error
+      refuseRegistration(request, reply)
+    },
+    handler: refuseRegistration,
   })
   for (const [path, listingOf] of Object.entries(LISTINGS)) {
     app.get(path, FOR_READERS, (request, reply) => {
@@ -96,4 +118,8 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
       reply.type(JSON_TYPE).send(`${jsonText(bodyOf(context), parseQuery(request, []))}\n`)
     })
   }
+}
+
+function replyUnsupported(reply: FastifyReply, hint: string): void {
+  replyWithError(reply, { status: 501, headers: TEXT_HEADERS, body: `This is muster, not Consul: ${hint}.\n` })
 }

@@ -1,8 +1,10 @@
 /**
- * `/muster/v1/cluster` reports the status of all members, and `/muster/v1/leader` transfers leadership. etcd v2 has no equivalent.
+ * `/muster/v1/cluster` reports the status of all members, and `/muster/v1/refused-registrations` the Consul registrations that they have
+ * refused. `/muster/v1/leader` transfers leadership. etcd v2 has no equivalent.
  */
 
 import type { FastifyInstance } from 'fastify'
+import type { RefusedRegistrationJson } from '../../api.ts'
 import { FOR_STATUS_READERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
@@ -29,6 +31,8 @@ export interface ClusterPort {
    * @param sinceMs Includes the metrics sampled after this wall-clock time.
    */
   getReport(sinceMs: number): Promise<object>
+  /** Collects them from all members that respond, in the same round of queries as the report. */
+  getRefusedRegistrations(): Promise<readonly RefusedRegistrationJson[]>
   /**
    * Transfers leadership to another member.
    * @param from If given, the transfer happens only if the member with this id is the leader.
@@ -47,6 +51,16 @@ const CLUSTER = {
     },
   },
   response: { 200: responseOf('The cluster as this member sees it.', ['Cluster']), ...errorResponses('Refusal', 400) },
+}
+
+const REFUSED_REGISTRATIONS = {
+  tags: ['monitoring'],
+  operationId: 'getRefusedRegistrations',
+  summary: 'List the Consul registrations that members have refused',
+  response: {
+    200: responseOf('The attempts at all members that answer.', ['RefusedRegistrations']),
+    ...errorResponses('Refusal', 401, 503),
+  },
 }
 
 const LEADER = {
@@ -74,6 +88,12 @@ export async function clusterReportRoutes(
     if (Number.isNaN(sinceMs)) throw new HttpError(400, 'since is a time in milliseconds since 1970')
     return cluster.getReport(sinceMs)
   })
+
+  // The report above needs no login, so it has only their number. Names and addresses are for monitors, like the list of clients.
+  const forMonitors = { config: { access: 'monitor', bodyBytesMax: 0 }, schema: REFUSED_REGISTRATIONS } as const
+  app.get('/muster/v1/refused-registrations', forMonitors, async () => ({
+    refused: await cluster.getRefusedRegistrations(),
+  }))
 
   const invalidBodyMessage = 'the body must be {}, or have the id of the member that leads in from'
   const options = rootCommandOptions(LEADER, invalidBodyMessage, { bypassesRaft: true })

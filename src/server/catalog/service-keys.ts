@@ -5,6 +5,7 @@ import { META_NAME, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { EventHistory } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
+import type { Keyspace } from '../../store/tree/keyspace.ts'
 import type { Node } from '../../store/tree/node.ts'
 
 /** The directory that holds all services. */
@@ -63,6 +64,13 @@ export function* idsIn(directory: Node | undefined): Generator<string, void, voi
   for (const children of [directory?.children, directory?.children?.get(META_NAME)?.children]) {
     for (const id of children?.keys() ?? []) if (!isHiddenName(id)) yield id
   }
+}
+
+/** Whether a service has an instance of any status. Unlike the catalog, it answers at once. The name may be any text. */
+export function hasInstances(tree: Keyspace, name: string): boolean {
+  const directory = name === '' ? undefined : tree.find(SERVICES_PREFIX + name)
+  for (const id of idsIn(directory)) if (directory?.children?.get(id)?.dir !== true) return true
+  return false
 }
 
 /** Store indexes since which services have not changed. */

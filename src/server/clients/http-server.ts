@@ -1,5 +1,6 @@
 /** Builds the HTTP server for clients from the member's options and resource limits. */
 import type { CatalogPort, KeyIndexesPort } from '../../http/consul/ports.ts'
+import type { RefusedRegistrations } from '../../http/consul/refusals.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import type { ConsensusPort, MemberPort } from '../../http/ports.ts'
 import { HttpServer } from '../../http/server.ts'
@@ -14,21 +15,27 @@ interface HttpBackends {
   readonly cluster: ClusterView
   readonly catalog: CatalogPort
   readonly keyIndexes: KeyIndexesPort
+  readonly refusals: RefusedRegistrations
   readonly metrics: Metrics
 }
 
 export function buildHttpServer(
   { config, log, tls, folder, fileBudget, version, memoryBytes, runtime, overload }: MemberContext,
-  { member, cluster, catalog, keyIndexes, metrics }: HttpBackends,
+  { member, cluster, catalog, keyIndexes, refusals, metrics }: HttpBackends,
 ): HttpServer {
   const clientTls = tls.client
+  metrics.counter(
+    'muster_consul_registrations_refused_total',
+    "Attempts to register a service through Consul's API that this member, or a proxy before it, has refused.",
+    () => refusals.total,
+  )
   return new HttpServer({
     metrics,
     version,
     cluster,
     folder,
     member,
-    consul: { catalog, keyIndexes, datacenter: config.dnsDatacenter },
+    consul: { catalog, keyIndexes, refusals, datacenter: config.dnsDatacenter },
     log,
     // No log level silences the audit log, except in a program that brings its own logger.
     auditLog: runtime.isEmbedded === true ? log : log.child({}, { level: 'info' }),

@@ -8,6 +8,7 @@
  * The field names of the result are part of the HTTP API: `asked` is the member that was queried, `answers` is whether a member replied in
  * this round, `behind` is its lag in log entries, and `figures` are its recent metrics.
  */
+import type { RefusedRegistrationJson } from '../../api.ts'
 import type { ClusterPort, LeaderTransferOutcome } from '../../http/muster/cluster-report.ts'
 import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
@@ -58,6 +59,8 @@ export class ClusterView implements ClusterPort {
   #round: QueryRound | undefined
   /** The round that waiting callers will share, and the earliest `sinceMs` that they requested. */
   #nextRound: { sinceMs: number; readonly result: Promise<object> } | undefined
+  /** From the last round that has ended. */
+  #refusedRegistrations: readonly RefusedRegistrationJson[] = []
   #idleTimer: NodeJS.Timeout | undefined
 
   constructor(parts: ClusterViewParts) {
@@ -78,6 +81,11 @@ export class ClusterView implements ClusterPort {
     }
     this.#nextRound.sinceMs = Math.min(this.#nextRound.sinceMs, sinceMs)
     return this.#nextRound.result
+  }
+
+  async getRefusedRegistrations(): Promise<readonly RefusedRegistrationJson[]> {
+    await this.getReport(Number.POSITIVE_INFINITY)
+    return this.#refusedRegistrations
   }
 
   async transferLeadership(from: string | undefined): Promise<LeaderTransferOutcome> {
@@ -127,6 +135,7 @@ export class ClusterView implements ClusterPort {
     })
     const reports = new Map(await Promise.all(queries))
     reports.set(replica.id, await reporter.report(sinceMs))
+    this.#refusedRegistrations = [...reports.values()].flatMap((report) => report?.refusedRegistrations ?? [])
     return this.#buildReport(identity, reports)
   }
 
@@ -150,12 +159,14 @@ export class ClusterView implements ClusterPort {
       heartbeatMs,
       electionMs,
       isFromInit,
+      refusedRegistrations: this.#refusedRegistrations.reduce((sum, { count }) => sum + count, 0),
       members: replica.store.members.list().map((member) => {
         const id = member.id as MemberId
         const report = reports.get(id)
         const didRespond = report !== undefined
         const last = this.#lastReports.get(id)
-        const { figures, followers, ...state } = report ?? last?.report ?? {}
+        // `refusedRegistrations` is left out, because this report needs no login.
+        const { figures, followers, refusedRegistrations, ...state } = report ?? last?.report ?? {}
         const matchIndex = leaderReport?.followers.find((follower) => follower.id === id)?.matchIndex
         return {
           ...member,

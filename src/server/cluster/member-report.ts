@@ -5,6 +5,7 @@
  */
 
 import type { DiskUsage } from '../../disk/usage.ts'
+import type { RefusedRegistrations } from '../../http/consul/refusals.ts'
 import { ROLES } from '../../http/muster/status.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { PeerReport, ReportHandlers } from '../../peer/report.ts'
@@ -21,6 +22,7 @@ export interface MemberReporterParts {
   readonly member: MemberPort
   readonly replica: Replica
   readonly recentStats: RecentStats
+  readonly refusals: RefusedRegistrations
   readonly version: string
   readonly diskUsage: Pick<DiskUsage, 'space'>
   readonly startupProgress: Pick<StartupProgress, 'notServingReason'>
@@ -36,7 +38,7 @@ export class MemberReporter implements ReportHandlers {
   }
 
   async report(sinceMs: number): Promise<PeerReport> {
-    const { member, recentStats, version, diskUsage, startupProgress, isPeerPortOpen } = this.#parts
+    const { member, recentStats, refusals, version, diskUsage, startupProgress, isPeerPortOpen } = this.#parts
     const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
     const { lastIndex, progress } = member.raftView()
     return {
@@ -55,6 +57,7 @@ export class MemberReporter implements ReportHandlers {
       alarms: member.alarms(),
       starting: startupProgress.notServingReason ?? null,
       isPeerPortOpen,
+      refusedRegistrations: refusals.list(),
       followers: progress.map(({ id, matchIndex }) => ({ id: memberId(id), matchIndex })),
       now: recentStats.latest(),
       figures: recentStats.samplesSince(sinceMs),

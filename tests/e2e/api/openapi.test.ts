@@ -43,9 +43,15 @@ test("the OpenAPI spec lists exactly the routes that a member serves, except the
 })
 
 test("the OpenAPI spec lists the same methods for each route as the member's Allow header", async () => {
-  // The first answers every method alike, and the second all others with status 501.
+  // The first answers every method alike, and the next two all others with status 501.
   // Only a member from muster init has the last two.
-  const withoutAllow = ['/metrics', '/v1/kv/{key}', '/muster/v1/folder', '/muster/v1/folder/generation']
+  const withoutAllow = [
+    '/metrics',
+    '/v1/kv/{key}',
+    '/v1/agent/service/register',
+    '/muster/v1/folder',
+    '/muster/v1/folder/generation',
+  ]
   for (const path of sorted(OPERATIONS.map((each) => each.path)).filter((each) => !withoutAllow.includes(each))) {
     const answer = await fetch(server.url + filled(path), { method: 'PATCH' })
     await answer.text()

@@ -87,7 +87,13 @@ test('responses from Consul routes, from a follower and for errors match openapi
     expect.soft(exchange.status, `${request[1]} ${request[2]}`).toBe(status)
     return exchange.body
   }
-  for (const { path } of OPERATIONS.filter((each) => each.path.startsWith('/v1/'))) {
+  const register = '/v1/agent/service/register'
+  await answers(501, leader, 'PUT', register, { Name: 'shop' })
+  await eventually('the attempt', async () =>
+    (await answers(200, follower, 'GET', '/muster/v1/refused-registrations')).includes('shop'),
+  )
+  const isConsulRead = (path: string): boolean => path.startsWith('/v1/') && path !== register
+  for (const { path } of OPERATIONS.filter((each) => isConsulRead(each.path))) {
     const target = path
       .replace('{name}', registered.status.name)
       .replace('{state}', 'any')
@@ -118,5 +124,5 @@ test('responses from Consul routes, from a follower and for errors match openapi
     return (await answers(200, leader, 'GET', '/muster/v1/cluster')).includes('"silent"')
   })
   expect(exchanges.flatMap(faultsOf)).toEqual([])
-  expect(notShown(exchanges, (path) => path.startsWith('/v1/'))).toEqual([])
+  expect(notShown(exchanges, isConsulRead)).toEqual([])
 })

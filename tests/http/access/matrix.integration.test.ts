@@ -15,6 +15,8 @@ const ALLOWED = [
   [/^GET \/(version|health|v2\/auth\/enable|v2\/members.*|v2\/leader|v2\/peers|v2\/admin\/.*)$/, ALL],
   [/^(GET|HEAD) \/(v2\/machines|v2\/leader|v2\/peers|muster\/console.*)$|^\S+ \/$/, ALL],
   [/^GET \/v1\/(agent\/self|catalog\/datacenters|status\/.*)$/, ALL],
+  // Every caller gets status 501.
+  [/^PUT \/v1\/agent\/service\/register$/, ALL],
   [/ \/metrics$/, USERS, ['guest', ...USERS]],
   [/^GET \/(v2\/stats\/.*|muster\/v1\/(status|cluster))$/, USERS, ALL],
   [/^PUT \/config\/local\/log$/, ROOT],
@@ -24,7 +26,7 @@ const ALLOWED = [
   [/^GET \/muster\/v1\/user$/, USERS],
   // Every caller here has a token, which is refused with 403 after the login.
   [/^PUT \/muster\/v1\/user\/password$/, USERS],
-  [/^GET \/(muster\/v1\/clients|debug\/vars)$/, ['monitor', 'root']],
+  [/^GET \/(muster\/v1\/(clients|refused-registrations)|debug\/vars)$/, ['monitor', 'root']],
   [/^GET \/muster\/v1\/(snapshot|export)$/, ['backup', 'root']],
   // These may write some key, and are then told that the body is wrong.
   [/^POST \/muster\/v1\/(txn|revert|renew)$/, ['service', 'backup', 'root']],

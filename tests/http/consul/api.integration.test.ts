@@ -84,7 +84,6 @@ test('rejects unsupported or invalid parameters and endpoints with an explanatio
     expect(await get(target), target).toMatchObject({ status, body: expect.stringMatching(sentence) })
   }
   for (const [target, sentence] of [
-    ['agent/service/register', /muster register/],
     ['catalog/register', /muster register/],
     ['session/create', /muster lock/],
   ] as const) {
