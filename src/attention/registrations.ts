@@ -6,6 +6,7 @@ import { type AttentionItem, type CheckFinding, formatRoughDuration, pluralize }
 
 /** The callers that one item names. The others are counted. */
 const CALLERS_MAX = 3
+const PROXY_COMMAND = 'musterd --proxy on --proxy-connection FILE --listen-client-urls http://127.0.0.1:8500'
 
 export async function* checkRegistrations(api: ApiReader): AsyncGenerator<CheckFinding> {
   // Older members lack the route or the field, and have recorded nothing.
@@ -45,7 +46,10 @@ function itemOf(name: string, problem: string): AttentionItem {
     severity: 'warning',
     text: `${problem}. If the program used a proxy, the proxy's log has the reason`,
     steps: [
-      { text: 'Point the program at a proxy on its machine (docs/consul.md)', command: ['musterd', '--proxy', 'on'] },
+      {
+        text: 'Point the program at a proxy on its machine (docs/move-from-consul.md)',
+        command: PROXY_COMMAND.split(' '),
+      },
     ],
   }
 }

@@ -36,7 +36,7 @@ test('with TLS and logins, a third member reports the attempts at two others, an
   expect(await status('eye')).toContain(
     'warning: Service "shop" may be running unlisted: 2 Consul registrations refused, most recently less than a minute ago, ' +
       "from 10.0.0.7 via 127.0.0.1, 127.0.0.1. If the program used a proxy, the proxy's log has the reason " +
-      'Point the program at a proxy on its machine (docs/consul.md): musterd --proxy on',
+      'Point the program at a proxy on its machine (docs/move-from-consul.md): musterd --proxy on',
   )
   const limited = await status('ann')
   expect(limited).toContain('warning: A program may be running unlisted: 3 Consul registrations refused.')

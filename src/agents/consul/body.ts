@@ -99,7 +99,6 @@ const SERVICE = goStruct({
 })
 
 const CHECK_UPDATE = goStruct({ Status: STATUS, Output: v.optional(v.string(), '') })
-const NAME_ONLY = v.pipe(v.string(), v.parseJson(), goStruct({ Name: v.string() }))
 
 export type ServiceBody = v.InferOutput<typeof SERVICE>
 export type CheckBody = v.InferOutput<typeof CHECK>
@@ -112,11 +111,6 @@ export function parseServiceBody(text: string): ServiceBody {
 /** @throws Refusal */
 export function parseCheckUpdate(text: string): v.InferOutput<typeof CHECK_UPDATE> {
   return parseBody(CHECK_UPDATE, text)
-}
-
-/** The service's name in a registration that may be invalid. Empty if there is none. */
-export function serviceNameIn(text: string): string {
-  return v.parse(v.fallback(NAME_ONLY, { Name: '' }), text).Name
 }
 
 function parseBody<T>(schema: v.GenericSchema<unknown, T>, text: string): T {

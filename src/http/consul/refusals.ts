@@ -96,7 +96,7 @@ export function attemptOf(request: FastifyRequest): Attempt {
 }
 
 /** Returns an empty string if the body names no service. Some clients write Consul's fields in lower case. */
-function serviceNameIn(body: string): string {
+export function serviceNameIn(body: string): string {
   try {
     const fields = Object(parseBoundedJson(body))
     const name: unknown = fields.Name ?? fields.name

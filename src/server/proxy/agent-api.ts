@@ -6,10 +6,10 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { unescape as percentDecoded } from 'node:querystring'
-import { serviceNameIn } from '../../agents/consul/body.ts'
 import { type Caller, LocalAgent, type LocalAgentOptions } from '../../agents/consul/local-agent.ts'
 import { Refusal, type RefusalKind } from '../../agents/consul/refusal.ts'
 import { clientOf } from '../../http/clients/client-table.ts'
+import { serviceNameIn } from '../../http/consul/refusals.ts'
 import { consulTokenOf } from '../../http/consul/service-access.ts'
 import { JSON_TYPE, send, TEXT_HEADERS } from '../../http/response/send.ts'
 import { HttpError } from '../../http/routing/errors.ts'
@@ -19,7 +19,6 @@ import { AGENT_PREFIX, type AgentRoute, REGISTER_ROUTE } from './agent-routes.ts
 
 /** Room for the longest record, and for the checks. */
 export const AGENT_BODY_BYTES_MAX = 128 * 1024
-const NAME_CHARS_MAX = 255
 /** Further refusals of the same minute are neither logged nor reported. */
 const REPORTS_PER_MINUTE_MAX = 60
 
@@ -110,7 +109,7 @@ export class AgentApi {
     const minute = Math.floor(performance.now() / 60_000)
     this.#reports = { minute, count: minute === this.#reports.minute ? this.#reports.count + 1 : 1 }
     if (this.#reports.count > REPORTS_PER_MINUTE_MAX) return
-    const name = serviceNameIn(body).slice(0, NAME_CHARS_MAX)
+    const name = serviceNameIn(body)
     this.#options.log.warn({ name, caller, reason }, 'refused a registration: its program may be running unlisted')
     await this.#options.report(name, caller)
   }

@@ -2,7 +2,6 @@
 import { hostname } from 'node:os'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { serviceNameIn } from '../../../src/agents/consul/body.ts'
 import { assertCheckHosts } from '../../../src/agents/consul/check-hosts.ts'
 import { parseDefinition } from '../../../src/agents/consul/definition.ts'
 import { Refusal } from '../../../src/agents/consul/refusal.ts'
@@ -65,7 +64,7 @@ test.for([
   expect(() => parse(fields)).toThrow(message)
 })
 
-test('any body gives a definition or a refusal, and a name or none', async () => {
+test('any body gives a definition or a refusal', async () => {
   const names = ['ID', 'Address', 'Port', 'Tags', 'Meta', 'TaggedAddresses', 'Weights', 'Checks', '__proto__']
   const checkNames = ['HTTP', 'TCP', 'GRPC', 'TTL', 'Interval', 'Timeout', 'Header', 'Method', 'TLSServerName']
   const value = fc.oneof(fc.jsonValue(), fc.constantFrom('10s', 'https://a:1/', 'a:1', 1e30))
@@ -75,7 +74,6 @@ test('any body gives a definition or a refusal, and a name or none', async () =>
     .map(([fields, Check]) => JSON.stringify({ Name: 'shop', Port: 80, Check, ...fields }))
   await fc.assert(
     fc.property(fc.oneof(body, fc.json(), fc.string()), (text) => {
-      expect(serviceNameIn(text)).toBeTypeOf('string')
       try {
         parseDefinition(text, LOCAL, 30)
       } catch (error) {

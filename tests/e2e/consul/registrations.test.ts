@@ -217,8 +217,10 @@ test('a definition that was saved with a byte-order mark registers', async () =>
   expect(await put('service/register', '\ufeff{"name": "shop", "port": 80}\r\n')).toEqual(OK)
 })
 
-test('a read-only proxy refuses a registration, and names the cure', async () => {
-  const { startProxy } = await openAgentSite()
+test('a read-only proxy refuses a registration and names the cure, and so does muster status', async () => {
+  const { startProxy, cluster } = await openAgentSite()
   const { register } = await startProxy({ isReadonly: true })
   expect(await register()).toEqual({ status: 501, body: 'This muster proxy is read-only: start it with --proxy on.\n' })
+  const status = async () => (await cluster.run('muster status')).replace(/\s+/g, ' ')
+  await expect.poll(status).toMatch(/Service "shop" may be running unlisted: 1 .* via 127.0.0.1.* musterd --proxy on/)
 })
