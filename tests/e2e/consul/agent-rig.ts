@@ -39,7 +39,7 @@ export async function openAgentSite() {
   return { cluster, member, admin, tokens, startProxy, statusesOf, statuses: () => statusesOf('shop') }
 }
 
-function callerAt(url) {
+export function callerAt(url) {
   const put = async (target, json = undefined, headers = {}) => {
     const text = typeof json === 'object' ? JSON.stringify(json) : json
     const { status, body } = await askConsul(url, `agent/${target}`, { method: 'PUT', body: text, headers })

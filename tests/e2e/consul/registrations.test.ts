@@ -3,8 +3,9 @@ import { readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
-import { openAgentSite, startProgram } from './agent-rig.ts'
+import { callerAt, openAgentSite, startProgram } from './agent-rig.ts'
 
 const OK = { status: 200, body: '' }
 const PASSING_TTL = { TTL: '1h', Status: 'passing' }
@@ -183,6 +184,26 @@ test('programs register, send heartbeats and leave during an outage, and the sto
   await cluster.startMembers()
   await expect.poll(statuses).toEqual({ 'one:old': 'passing', 'one:new': 'passing' })
   expect(await admin.peek('/services/billing/_meta/one:billing')).toBeUndefined()
+})
+
+test("instances outlast a rotation of the proxy's token, and come back after a restore that lacks them", async () => {
+  const { cluster, member, statuses } = await openAgentSite()
+  const url = `http://127.0.0.1:${await freePort()}`
+  const proxy = cluster.start(`musterd --proxy on --name one --proxy-connection shop.json --listen-client-urls ${url}`)
+  await proxy.untilOutput(/is ready/)
+  const { register, put } = callerAt(url)
+  await register({ ID: 'old', Check: { TTL: '1h' } })
+  await cluster.run(`old=$(muster token list shop | awk '/shop/ { print $1 }')
+    muster token add shop --out new.json && mv new.json shop.json && muster token revoke $old`)
+  await expect.poll(() => put('check/pass/service:old')).toEqual(OK)
+  await expect.poll(statuses).toEqual({ 'one:old': 'passing' })
+
+  await cluster.run('muster snapshot save backup.snap')
+  await register({ ID: 'new' })
+  await member.end()
+  await cluster.run('rm -r muster-cluster/a/data; muster snapshot restore backup.snap --config-file muster-cluster/a')
+  await cluster.startMembers()
+  await expect.poll(statuses, { timeout: 60_000 }).toEqual({ 'one:old': 'passing', 'one:new': 'passing' })
 })
 
 test('an instance that stays critical is forgotten, and one that recovers in time is not', async () => {
