@@ -6,6 +6,8 @@
 import {
   CLIENTS,
   type ClientName,
+  REGISTERING_CLIENTS,
+  type RegisteringClientName,
   type Result,
   SECURE_CLIENTS,
   SETUPS,
@@ -58,6 +60,14 @@ const ABOUT_SECURE: Readonly<Record<SecureClientName, { readonly through: string
   },
 }
 
+/** The checks with which each registers. */
+const CHECKS: Readonly<Record<RegisteringClientName, string>> = {
+  'consul/api': 'TTL, with `UpdateTTL`; gRPC',
+  'go-kit': 'TCP, with the registrar of `sd/consul`',
+  'consul (npm)': 'HTTP and TTL on one instance',
+  'python-consul2': 'TTL',
+}
+
 /** The tables, a row for each client. What did not pass is shown as such. */
 export function renderClientsMatrix(results: readonly Result[]): string {
   const titleOf = (client: Result['client']): string => {
@@ -80,7 +90,18 @@ export function renderClientsMatrix(results: readonly Result[]): string {
       return [titleOf(client), through, what, markOf(client, 'tokens')]
     }),
   )
-  return `${matrix}\nThese libraries run against three members from \`muster init\`, with TLS and a service's token:\n\n${secure}`
+  const registering = table(
+    ['Client', 'Checks', 'Passed'],
+    REGISTERING_CLIENTS.map((client) => [titleOf(client), CHECKS[client], markOf(client, 'registration')]),
+  )
+  return [
+    matrix,
+    "These libraries run against three members from `muster init`, with TLS and a service's token:\n",
+    secure,
+    "These libraries register at a local proxy of that cluster, with the proxy's token and with their own. They find each other and leave.\n" +
+      'They stay registered when the proxy restarts or is killed, and when the leader is killed. A killed program turns critical:\n',
+    registering,
+  ].join('\n')
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

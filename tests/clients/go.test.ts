@@ -1,7 +1,6 @@
 /**
  * Runs the checks in `go/` with Go's client libraries, against three members from `muster init`, with TLS and a service's token.
  */
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { quoted } from '../support/commands.ts'
@@ -9,6 +8,7 @@ import { freePort } from '../support/free-port.ts'
 import { buildGo } from '../support/go.ts'
 import { initCluster } from '../support/init-cluster.ts'
 import { isInstalled } from '../support/installed.ts'
+import { goModuleVersion } from './programs.ts'
 import { noteWhenPassed, type SecureClientName } from './results.ts'
 
 const MODULES = {
@@ -35,9 +35,7 @@ async function openCluster() {
 }
 
 function note(client: keyof typeof MODULES): void {
-  const goMod = readFileSync(join(import.meta.dirname, 'go/go.mod'), 'utf8')
-  const [, version] = new RegExp(`^\\t${RegExp.escape(MODULES[client])} v(\\S+)$`, 'm').exec(goMod)
-  noteWhenPassed({ client, version, setup: 'tokens' })
+  noteWhenPassed({ client, version: goModuleVersion(MODULES[client]), setup: 'tokens' })
 }
 
 test.skipIf(!isInstalled('go'))('consul/api, go-kit, viper and the etcd client read and watch', async () => {

@@ -20,11 +20,15 @@ export type ClientName = (typeof CLIENTS)[number]
 export const SECURE_CLIENTS = ['grpc-go', 'consul/api', 'go-kit', 'viper', 'etcd client/v2'] as const
 export type SecureClientName = (typeof SECURE_CLIENTS)[number]
 
+/** Rows of the third table. These clients register at a local proxy of that cluster, which is the setup `registration`. */
+export const REGISTERING_CLIENTS = ['consul/api', 'go-kit', 'consul (npm)', 'python-consul2'] as const
+export type RegisteringClientName = (typeof REGISTERING_CLIENTS)[number]
+
 export interface Result {
-  readonly client: ClientName | SecureClientName
+  readonly client: ClientName | SecureClientName | RegisteringClientName
   /** As the client says it. */
   readonly version: string
-  readonly setup: Setup | 'tokens'
+  readonly setup: Setup | 'tokens' | 'registration'
 }
 
 /** Notes that everything held, once the running test is over and has passed. */

@@ -1,4 +1,4 @@
-// Checks Go's client libraries against a running cluster. go.test.ts starts the cluster and this program.
+// Checks Go's client libraries against a running cluster. The tests one folder up start the cluster and this program.
 //
 // The first argument names the checks, and the others are theirs. Each check that holds prints "ok NAME", and the first
 // that fails ends the program. To change what a client watches, a check runs the command `muster`.
@@ -17,18 +17,22 @@ import (
 // Ends a program that hangs. It says nothing about speed.
 const runTimeMax = 2 * time.Minute
 
+var watchdog = time.AfterFunc(runTimeMax, func() { log.Fatalf("not finished after %s", runTimeMax) })
+
 var commands = map[string]func(ctx context.Context, args []string){
-	"consul":      checkConsul,
-	"etcd":        checkEtcd,
-	"go-kit":      checkGoKit,
-	"grpc":        checkGRPC,
-	"grpc-server": serveGRPC,
-	"viper":       checkViper,
+	"consul":          checkConsul,
+	"etcd":            checkEtcd,
+	"go-kit":          checkGoKit,
+	"grpc":            checkGRPC,
+	"grpc-server":     serveGRPC,
+	"register-go-kit": registerWithGoKit,
+	"register-grpc":   registerWithGRPC,
+	"register-ttl":    registerWithTTL,
+	"viper":           checkViper,
 }
 
 func main() {
 	log.SetFlags(0)
-	time.AfterFunc(runTimeMax, func() { log.Fatalf("not finished after %s", runTimeMax) })
 	commands[os.Args[1]](context.Background(), os.Args[2:])
 }
 
