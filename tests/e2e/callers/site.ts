@@ -27,17 +27,32 @@ export async function openSite() {
 
   const proxies = []
   const runProxy = async (proxy) => {
-    proxy.child = start(
-      `musterd --proxy readonly --proxy-connection ${proxy.service}.json --listen-client-urls http://${proxy.address}`,
-    )
+    const { flags, service, address } = proxy
+    proxy.child = start(`musterd ${flags} --proxy-connection ${service}.json --listen-client-urls http://${address}`)
     await proxy.child.untilOutput(/is ready/)
   }
   /** Starts a local proxy with the token of a service, and returns its address. */
-  const startProxy = async (service) => {
-    const proxy = { service, address: `127.0.0.1:${await freePort()}` }
+  const startProxy = async (service, flags = '--proxy readonly') => {
+    const proxy = { service, flags, address: `127.0.0.1:${await freePort()}` }
     proxies.push(proxy)
     await runProxy(proxy)
     return proxy.address
+  }
+  const restartProxies = async (signal, whileDown) => {
+    for (const { child } of proxies) {
+      child.kill(signal)
+      await child.exited
+    }
+    await whileDown()
+    for (const proxy of proxies) await runProxy(proxy)
+  }
+
+  const killAndRestartLeader = async () => {
+    const { name } = await eventually('the leader', () => admin.members.leader())
+    const at = cluster.seats.findIndex((seat) => seat.name === name)
+    await members[at].end()
+    ;[members[at]] = await cluster.startMembers([name])
+    await cluster.healthy()
   }
 
   const copies = []
@@ -64,18 +79,8 @@ export async function openSite() {
         await runCopy(copy)
       }
     },
-    async 'a killed member'() {
-      const { name } = await eventually('the leader', () => admin.members.leader())
-      const at = cluster.seats.findIndex((seat) => seat.name === name)
-      await members[at].end()
-      ;[members[at]] = await cluster.startMembers([name])
-      await cluster.healthy()
-    },
-    async 'a restarted proxy'(_prefix, whileProxiesAreDown) {
-      for (const proxy of proxies) await stop(proxy.child)
-      await whileProxiesAreDown()
-      for (const proxy of proxies) await runProxy(proxy)
-    },
+    'a killed member': killAndRestartLeader,
+    'a restarted proxy': (_prefix, whileProxiesAreDown) => restartProxies('SIGTERM', whileProxiesAreDown),
   }
 
   /**
@@ -99,5 +104,15 @@ export async function openSite() {
     }
   }
 
-  return { cluster, members, copies, start, startProxy, startCopies, playRestarts }
+  return {
+    cluster,
+    members,
+    copies,
+    start,
+    startProxy,
+    restartProxies,
+    killAndRestartLeader,
+    startCopies,
+    playRestarts,
+  }
 }

@@ -64,11 +64,17 @@ export function firstGreetingAt(port) {
   return eventually(`the copy on ${port}`, () => greetingAt(port), PATIENTLY.timeout)
 }
 
+/** Starts the jar without `muster run`. @param settings Spring properties that override the example's. */
+export function startJar(site, { jar, service, port, proxy, settings = {} }) {
+  const variables = `${variablesFor(proxy)} MUSTER_SERVICE_NAME=${service} MUSTER_SERVICE_PORT=${port}`
+  const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
+  return site.start(`env ${variables} java -jar ${quoted(jar, ...options)}`)
+}
+
 /** Starts `shop` as `muster run --cache-dir` does during an outage: at once. */
-export async function startShop(site, jar, proxy) {
+export async function startShop(site, jar, proxy, settings = {}) {
   const port = await freePort()
-  const variables = `${variablesFor(proxy)} MUSTER_SERVICE_NAME=shop MUSTER_SERVICE_PORT=${port}`
-  return { port, child: site.start(`env ${variables} java -jar ${quoted(jar)}`) }
+  return { port, child: startJar(site, { jar, service: 'shop', port, proxy, settings }) }
 }
 
 export async function callThroughRestarts(jar) {

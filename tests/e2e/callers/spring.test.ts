@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { openExample } from '../../support/example.ts'
 import { commandBlocks, fileBlocks } from '../../support/page-blocks.ts'
+import { registerThroughRestarts } from './spring-registration.ts'
 import {
   callThroughRestarts,
   hasMaven,
@@ -29,7 +30,7 @@ describe.skipIf(!hasMaven)('Spring Boot 4 (skipped without Maven)', { timeout: 6
 
   test('by the README, shop reads its setting, calls billing, and gets a change without a restart', async () => {
     const { blocks, folder, map, start, run } = await openExample('spring')
-    expect(blocks, 'run the new block here').toHaveLength(7)
+    expect(blocks, 'run the new block here or in spring.long.test.ts').toHaveLength(10)
     const [, store, proxy, billing, shop, ask, change] = blocks
     await cp(await jar(), join(folder, 'target/service.jar'))
     await start(store).untilOutput(/is ready/)
@@ -51,5 +52,10 @@ describe.skipIf(!hasMaven)('Spring Boot 4 (skipped without Maven)', { timeout: 6
 
   test('a copy that starts without a leader or without any member gets its settings, and later changes', async () => {
     await startDuringOutages(await jar())
+  })
+
+  test('programs that register themselves find each other, get through restarts and crashes, and leave', async () => {
+    // The long test waits for Spring's own heartbeats, which come every 20 s and last 30 s.
+    await registerThroughRestarts(await jar(), { heartbeat: { ttl: '10s', 'interval-ratio': 0.2 } })
   })
 })
