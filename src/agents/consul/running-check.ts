@@ -49,7 +49,9 @@ export class RunningCheck {
     }
     const check = checkName(probe.target)
     const initialStatus = status === 'critical' ? 'critical' : 'passing'
-    this.result = { status: initialStatus, reason: publicReason`not checked yet`, check }
+    // The checker reports no further success while it passes.
+    const reason = initialStatus === 'passing' ? publicReason`no probe has failed` : publicReason`not checked yet`
+    this.result = { status: initialStatus, reason, check }
     this.#checker = new Checker({ ...probe, initialStatus }, probeSemaphore, (result) => {
       this.result = { ...result, check }
       this.#onChange()
