@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { startMuster } from '../support/agent-process.ts'
 import { openConsole } from '../support/browser.ts'
+import { proxyFor } from '../support/proxy-rig.ts'
 import { startRolloutRig } from '../support/rollout-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { crash, instanceOf, line, part, register, startMember, stopCleanly } from './services-rig.ts'
@@ -77,6 +78,20 @@ test('an instance that has crashed or left cannot be drained', async () => {
     await page.getByText(`It cannot be drained: "${name}-1" ${why}`).waitFor()
     expect(await drain.count()).toBe(0)
   }
+})
+
+test("an instance that registered through Consul's API can be drained", async () => {
+  const { url } = await startMember()
+  const agent = { folder: await scratchDir(), node: 'one', address: '127.0.0.1' }
+  const { url: proxyUrl, proxy } = await proxyFor([url], { agent, defaultAuthorization: undefined })
+  await proxy.resumeRegistrations()
+  await fetch(`${proxyUrl}/v1/agent/service/register`, { method: 'PUT', body: '{"Name": "web", "Port": 8080}' })
+  const page = await openConsole(url, '#/services')
+  const instance = (text: RegExp) => page.locator('.instance', { hasText: text })
+  await instance(/passing.*8080/).click()
+  await page.getByLabel('Reason').fill('new kernel')
+  await page.getByRole('button', { name: 'Drain', exact: true }).click()
+  await instance(/draining.*new kernel/).waitFor()
 })
 
 test('an instance of the layout json that is drained can be put back after a reload, on either page', async () => {

@@ -23,6 +23,8 @@ const AGENT_LIMITS = {
   registrationsMax: 1_000,
   /** Changes that wait for their turn, the disk or the cluster. Deregistrations that are retried in an outage count too. */
   changesMax: 4_000,
+  /** The wait for a permission: long enough for an election, and shorter than the timeouts of Consul's clients. */
+  permissionMsMax: 3_000,
   /** A response waits this long for the store, so that the caller can read its own change. After that the change is written later. */
   storedMsMax: 2_000,
 }
@@ -32,6 +34,8 @@ export interface LocalAgentOptions extends Pick<Machine, 'node' | 'address'> {
   readonly folder: string
   /** Opens a connection to the proxy. */
   readonly connect: Connect
+  /** Called when a registration that was accepted during an outage is refused after all. */
+  readonly onLateRefusal: (serviceName: string, caller: string, reason: string) => void
   readonly log: Log
   readonly limits?: Partial<typeof AGENT_LIMITS> | undefined
 }
@@ -59,7 +63,7 @@ export class LocalAgent {
     this.#options = options
     this.#limits = { ...AGENT_LIMITS, ...options.limits }
     this.#files = new SavedRegistrations(options.folder)
-    this.#logins = new Logins(options.connect, log)
+    this.#logins = new Logins(options.connect, log, this.#limits.permissionMsMax)
     this.#context = {
       ...this.#limits,
       logins: this.#logins,
@@ -69,6 +73,12 @@ export class LocalAgent {
         this.#inBackground(instance, (key) => {
           const what = describeInstance(instance.definition.service.instance)
           log.warn({}, `${what} was critical for too long: forgetting it until it registers again`)
+          return this.#remove(key, instance)
+        }),
+      onDenied: (instance) =>
+        this.#inBackground(instance, (key) => {
+          const { name } = instance.definition.service.instance
+          options.onLateRefusal(name, instance.saved.caller, deniedError(instance).message)
           return this.#remove(key, instance)
         }),
     }
@@ -98,7 +108,7 @@ export class LocalAgent {
     const { definition } = instance
     const key = keyOf(caller, definition.id)
     await this.#change(key, async () => {
-      // A program that starts during an outage is accepted. The members still refuse its keys if it lacks the permission.
+      // A program that starts during an outage is accepted for now. The members refuse its keys if it lacks the permission.
       const permission = await this.#logins.permission(caller.login, 'write', definition.service.instance)
       if (permission === 'denied') throw deniedError(instance)
       await assertCheckHosts(definition, this.#machineOf(caller))
@@ -106,7 +116,8 @@ export class LocalAgent {
       if (previous !== undefined) await this.#authorize(caller, previous)
       else if (this.size + this.#savingCount >= this.#limits.registrationsMax)
         throw new Refusal('unavailable', `a proxy takes ${this.#limits.registrationsMax} registrations: start another`)
-      instance.setMaintenance(previous?.saved.maintenance)
+      const isUnconfirmed = permission === 'unknown' || undefined
+      instance.saved = { ...instance.saved, isUnconfirmed, maintenance: previous?.saved.maintenance }
       this.#savingCount++
       await this.#save(key, instance.saved).finally(() => this.#savingCount--)
       if (previous?.sharesKeysWith(instance) === false) await this.#deregister(previous)
@@ -144,10 +155,12 @@ export class LocalAgent {
   async heartbeat(caller: Caller, checkId: string, status: CheckStatus, note: string): Promise<void> {
     const checkOf = ({ checks }: LocalInstance) =>
       checks.find(({ definition }) => definition.id === checkId && definition.ttlMs !== undefined)
-    // A program that has crashed may come back with a new service id and the same check id.
-    const [instance] = this.#instancesOf(caller)
+    // A program that has crashed may come back with a new service id and the same check id, so the newest wins. But the caller's own
+    // login comes first, or one service could take the heartbeats of another.
+    const newestFirst = this.#instancesOf(caller)
       .filter(checkOf)
       .sort((one, other) => other.saved.registeredAtMs - one.saved.registeredAtMs)
+    const instance = newestFirst.find(({ saved }) => saved.login === caller.login) ?? newestFirst[0]
     if (instance === undefined) throw new Refusal('unknownCheck', `no TTL check ${quote(checkId)}: register again`)
     await this.#authorize(caller, instance)
     const hasChanged = checkOf(instance)?.result?.status !== status

@@ -34,6 +34,8 @@ export interface LocalInstanceContext extends Readonly<typeof CRITICAL_LIMITS> {
   /** Called when `saved` has changed by itself. */
   onChanged(instance: LocalInstance): void
   onCriticalTooLong(instance: LocalInstance): void
+  /** Called if the cluster denies the permission for an instance that was accepted during an outage. */
+  onDenied(instance: LocalInstance): void
 }
 
 export class LocalInstance {
@@ -117,6 +119,22 @@ export class LocalInstance {
     // Every check gets its chance to pass, however long the instance was critical before a restart.
     this.#removableAtMs = Date.now() + Math.max(criticalMsMin, ...this.definition.checks.map(({ ttlMs = 0 }) => ttlMs))
     this.#publish()
+    if (this.saved.isUnconfirmed) void this.#confirm()
+  }
+
+  /** Asks for the login's permission until the cluster answers. */
+  async #confirm(): Promise<void> {
+    const { logins, onChanged, onDenied } = this.#context
+    const { signal } = this.#stopped
+    for (let failures = 1; !signal.aborted; failures++) {
+      const permission = await logins.permission(this.saved.login, 'write', this.definition.service.instance)
+      if (permission === 'denied') return onDenied(this)
+      if (permission === 'granted') {
+        this.saved = { ...this.saved, isUnconfirmed: undefined }
+        return onChanged(this)
+      }
+      await pause(backoffMs(failures, BACKOFF_MS_MAX), signal)
+    }
   }
 
   #publish(): void {

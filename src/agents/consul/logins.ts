@@ -18,8 +18,6 @@ import type { KeyStore } from '../register/ports.ts'
 /** The defaults of `muster register`. */
 export const SETTINGS = resolveRegistrationOptions({})
 
-/** Long enough for an election, and shorter than the timeouts of Consul's clients. */
-const PERMISSION_MS_MAX = 3_000
 /** How long a deregistration is retried during an outage. After that, the TTL removes the keys. */
 const DEREGISTER_MS_MAX = 10 * 60_000
 /** No key has this value, so deleting a key on this condition only asks for the permission. */
@@ -38,13 +36,15 @@ interface Session {
 export class Logins {
   readonly #connect: Connect
   readonly #log: AgentLog
+  readonly #permissionMsMax: number
   /** At most one for each instance. */
   readonly #sessions = new Map<string, Session>()
 
   /** @param connect Opens a connection to the proxy, which finds the members and speaks TLS. */
-  constructor(connect: Connect, log: AgentLog) {
+  constructor(connect: Connect, log: AgentLog, permissionMsMax: number) {
     this.#connect = connect
     this.#log = log
+    this.#permissionMsMax = permissionMsMax
   }
 
   find(login: string): Agent | undefined {
@@ -73,8 +73,8 @@ export class Logins {
   /** Asks the cluster whether a login may read or write the record of an instance. It changes nothing. */
   async permission(login: string, access: 'read' | 'write', { name, id }: ServiceInstance): Promise<Permission> {
     await using client = this.#openClient(login)
-    const store = createKeyStore(client, PERMISSION_MS_MAX)
-    const signal = AbortSignal.timeout(PERMISSION_MS_MAX)
+    const store = createKeyStore(client, this.#permissionMsMax)
+    const signal = AbortSignal.timeout(this.#permissionMsMax)
     const path = `${metaDirectory(SETTINGS.prefix, name)}/${id}`
     try {
       await (access === 'read' ? store.read(path, signal) : store.removeIfValue(path, IMPOSSIBLE_VALUE, signal))

@@ -21,6 +21,8 @@ const SAVED = v.object({
   /** The request as the program sent it. */
   body: v.string(),
   registeredAtMs: v.number(),
+  /** It arrived during an outage, and the cluster has yet to confirm the login's permission. */
+  isUnconfirmed: v.optional(v.literal(true)),
   /** The reason, while the instance is in maintenance. */
   maintenance: v.optional(v.string()),
   criticalSinceMs: v.optional(v.number()),

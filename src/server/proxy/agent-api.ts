@@ -33,7 +33,7 @@ const STATUSES: Readonly<Record<RefusalKind, number>> = {
 
 export interface AgentApiOptions {
   /** Undefined for a read-only proxy. */
-  readonly agent: LocalAgentOptions | undefined
+  readonly agent: Omit<LocalAgentOptions, 'onLateRefusal'> | undefined
   /** Tells a member that a registration was refused. Never rejects. */
   readonly report: (serviceName: string, callerAddress: string) => Promise<void>
   readonly log: Log
@@ -47,7 +47,9 @@ export class AgentApi {
 
   constructor(options: AgentApiOptions) {
     this.#options = options
-    this.#agent = options.agent && new LocalAgent(options.agent)
+    const onLateRefusal = (name: string, caller: string, reason: string): void =>
+      void this.#reportRefusal(name, caller || '127.0.0.1', reason)
+    this.#agent = options.agent && new LocalAgent({ ...options.agent, onLateRefusal })
   }
 
   get registrationCount(): number {
@@ -78,7 +80,7 @@ export class AgentApi {
     } catch (error) {
       const { status, message } = this.#toHttpError(error)
       send(response, status, TEXT_HEADERS, `${message}.\n`)
-      if (route === REGISTER_ROUTE) await this.#reportRefusal(body, address, message)
+      if (route === REGISTER_ROUTE) await this.#reportRefusal(serviceNameIn(body), address, message)
     }
   }
 
@@ -105,11 +107,10 @@ export class AgentApi {
     return new HttpError(500, 'the request failed: see the log of the proxy')
   }
 
-  async #reportRefusal(body: string, caller: string, reason: string): Promise<void> {
+  async #reportRefusal(name: string, caller: string, reason: string): Promise<void> {
     const minute = Math.floor(performance.now() / 60_000)
     this.#reports = { minute, count: minute === this.#reports.minute ? this.#reports.count + 1 : 1 }
     if (this.#reports.count > REPORTS_PER_MINUTE_MAX) return
-    const name = serviceNameIn(body)
     this.#options.log.warn({ name, caller, reason }, 'refused a registration: its program may be running unlisted')
     await this.#options.report(name, caller)
   }

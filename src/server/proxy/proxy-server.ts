@@ -37,7 +37,7 @@ export interface ProxyServerOptions {
   /** Forwards only GET requests. */
   readonly isReadonly: boolean
   /** How to take Consul's registrations. Without it, or if the proxy is read-only, they are refused. */
-  readonly agent?: Omit<LocalAgentOptions, 'connect' | 'log'>
+  readonly agent?: Omit<LocalAgentOptions, 'connect' | 'onLateRefusal' | 'log'>
   /** The initial URLs from which the member list is fetched. */
   readonly peerUrls: readonly string[]
   /** The URLs from the configuration, which alone may switch the proxy to another cluster. Defaults to `peerUrls`. */

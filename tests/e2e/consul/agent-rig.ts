@@ -8,6 +8,9 @@ import { initCluster } from '../../support/init-cluster.ts'
 import { proxyFor } from '../../support/proxy-rig.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
+/** A busy machine must not look like an outage. */
+const PATIENT = { permissionMsMax: 30_000, storedMsMax: 30_000 }
+
 export async function openAgentSite() {
   const cluster = await initCluster(['a'])
   const [member] = await cluster.startMembers()
@@ -21,7 +24,7 @@ export async function openAgentSite() {
   const startProxy = async ({ node = 'one', folder = undefined, limits = {}, ...options } = {}) => {
     folder ??= `${await scratchDir()}/registrations`
     const rig = await proxyFor([cluster.seats[0].url], {
-      agent: { folder, node, address: '127.0.0.1', limits },
+      agent: { folder, node, address: '127.0.0.1', limits: { ...PATIENT, ...limits } },
       tls: { connectOptions: () => ({ secureContext: createSecureContext({ ca }) }) },
       defaultAuthorization: () => `Bearer ${tokens.shop}`,
       failureWaitMs: 0,

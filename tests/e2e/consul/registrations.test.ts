@@ -122,7 +122,22 @@ test("a caller changes and sees only what its token, or else the proxy's, allows
   expect(await statusesOf('billing')).toEqual({ 'one:billing': 'passing' })
   await cluster.run('muster user remove billing')
   const heartbeat = async () => (await put(`check/warn/service:billing?token=${token}`)).status
+  // The first one changes the status, and so waits for a write that the store refuses.
+  heartbeat().catch(() => {})
+  await expect.poll(async () => (await get('agent/checks'))['service:billing'].Status).toBe('warning')
   await expect.poll(heartbeat).toBe(403)
+})
+
+test("a heartbeat goes to the newest instance with that check id, but never from one service to another's", async () => {
+  const { startProxy, statuses, statusesOf, tokens } = await openAgentSite()
+  const { register, put } = await startProxy()
+  const Check = { CheckID: 'alive', TTL: '1h' }
+  await register({ ID: 'crashed', Check })
+  await register({ ID: 'restarted', Check })
+  await register({ Name: 'billing', Check }, `?token=${tokens.billing}`)
+  expect(await put('check/pass/alive')).toEqual(OK)
+  await expect.poll(statuses).toEqual({ 'one:crashed': 'critical', 'one:restarted': 'passing' })
+  await expect.poll(() => statusesOf('billing')).toEqual({ 'one:billing': 'critical' })
 })
 
 test('a restart of the proxy changes nothing for callers, and maintenance and tokens outlast it', async () => {
@@ -172,7 +187,7 @@ test('after a long stop a TTL check waits for a heartbeat, and a damaged file lo
 
 test('programs register, send heartbeats and leave during an outage, and the store has all of it afterwards', async () => {
   const { startProxy, statuses, cluster, member, admin, tokens } = await openAgentSite()
-  const { register, put } = await startProxy({ limits: { storedMsMax: 100 } })
+  const { register, put, get, folder } = await startProxy({ limits: { storedMsMax: 100 } })
   await register({ ID: 'old', Check: { TTL: '1h' } })
   await register({ ID: 'leaving' })
   await expect.poll(statuses).toEqual({ 'one:old': 'critical', 'one:leaving': 'passing' })
@@ -183,6 +198,9 @@ test('programs register, send heartbeats and leave during an outage, and the sto
   expect(await register({ Name: 'billing' })).toEqual(OK)
   await cluster.startMembers()
   await expect.poll(statuses).toEqual({ 'one:old': 'passing', 'one:new': 'passing' })
+  await expect.poll(() => cluster.run('muster status')).toContain('Service "billing" may be running unlisted')
+  await expect.poll(async () => Object.keys(await get('agent/services'))).toEqual(['old', 'new'])
+  await expect.poll(async () => (await savedTexts(folder)).join()).not.toContain('isUnconfirmed')
   expect(await admin.peek('/services/billing/_meta/one:billing')).toBeUndefined()
 })
 
