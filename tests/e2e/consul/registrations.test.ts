@@ -10,13 +10,23 @@ import { callerAt, openAgentSite, startProgram } from './agent-rig.ts'
 const OK = { status: 200, body: '' }
 const PASSING_TTL = { TTL: '1h', Status: 'passing' }
 
+/** The proxy may be writing a draft beside them. */
+async function savedFiles(folder) {
+  return (await readdir(folder)).filter((name) => name.endsWith('.json')).map((name) => join(folder, name))
+}
+
 async function savedTexts(folder) {
-  return Promise.all((await readdir(folder)).map((name) => readFile(join(folder, name), 'utf8')))
+  return Promise.all((await savedFiles(folder)).map((path) => readFile(path, 'utf8')))
 }
 
 test('an instance has the worst status of its checks, and no body or note reaches the store, the disk or the log', async () => {
   const { startProxy, statuses, admin } = await openAgentSite()
-  const { register, put, get, folder, lines } = await startProxy()
+  const logged = []
+  const note = (...fields) => logged.push(JSON.stringify(fields))
+  const { register, put, get, folder } = await startProxy({ log: { debug: note, info: note, warn: note, error: note } })
+  const record = async () => (await admin.peek('/services/shop/_meta/one:s1')).value
+  const expectNoSecret = async () =>
+    expect([await record(), ...logged, ...(await savedTexts(folder))].join()).not.toContain('hunter2')
   const program = await startProgram()
   const http = { ...program.check, Method: 'POST', Header: { 'X-Key': ['a', 'b'] } }
   expect(await register({ ID: 's1', Port: program.port, Checks: [http, { TTL: '1h' }] })).toEqual(OK)
@@ -31,15 +41,15 @@ test('an instance has the worst status of its checks, and no body or note reache
   ]) {
     expect(await put(target, body)).toEqual(OK)
     expect(await statuses()).toEqual({ 'one:s1': status })
+    await expectNoSecret()
   }
   expect((await get('agent/checks'))['service:s1:2']).toMatchObject({ Output: 'hunter2', ServiceID: 's1', Type: 'ttl' })
   expect(await put('check/pass/service:s1:1')).toMatchObject({ status: 500 })
 
   program.status = 503
   await expect.poll(statuses).toEqual({ 'one:s1': 'critical' })
-  const record = (await admin.peek('/services/shop/_meta/one:s1')).value
-  expect(JSON.parse(record)).toMatchObject({ check: `POST ${program.check.HTTP}`, reason: 'status 503' })
-  expect([record, ...lines, ...(await savedTexts(folder))].join()).not.toContain('hunter2')
+  expect(JSON.parse(await record())).toMatchObject({ check: `POST ${program.check.HTTP}`, reason: 'status 503' })
+  await expectNoSecret()
   program.status = 200
   await expect.poll(statuses).toEqual({ 'one:s1': 'warning' })
 
@@ -168,7 +178,7 @@ test('a restart of the proxy changes nothing for callers, and maintenance and to
     .filter(({ action, node }) => node.modifiedIndex > index && action !== 'set')
     .map(({ node }) => node.key)
   expect(removed).toEqual(['/services/shop/one:leaving'])
-  for (const name of await readdir(first.folder)) expect((await stat(join(first.folder, name))).mode & 0o77).toBe(0)
+  for (const path of await savedFiles(first.folder)) expect((await stat(path)).mode & 0o77).toBe(0)
 })
 
 test('after a long stop a TTL check waits for a heartbeat, and a damaged file loses only its own instance', async () => {
@@ -234,7 +244,7 @@ test('an instance that stays critical is forgotten, and one that recovers in tim
   await register({ ID: 'default', Check: { TTL: '1ms' } })
   await expect.poll(statuses).toEqual({ 'one:recovers': 'passing', 'one:patient': 'critical' })
   expect(Object.keys(await get('agent/services'))).toEqual(['recovers', 'patient'])
-  expect(await readdir(folder)).toHaveLength(2)
+  expect(await savedFiles(folder)).toHaveLength(2)
   expect(await put('check/pass/service:expires')).toMatchObject({ status: 500 })
 })
 
