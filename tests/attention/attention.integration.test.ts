@@ -66,7 +66,8 @@ test('lists a crash loop even while the program is running, and clears it after 
   expect(await listed()).toMatch(/^warning: Service loop has crashed at least 3 times .*status 7$/)
   last.kill('SIGTERM')
   await last.exited
-  expect(await listed()).toBe('')
+  // The report of the last crash stays in its group for a second.
+  await soon().toBe('')
 })
 
 test('lists a service whose instances stopped renewing and are kept by --hold-mass-expiry', async () => {
