@@ -26,7 +26,10 @@ test('rejects an unauthenticated client before its body is sent, except on route
     ({ config }) => config.bodyBytesMax > 0 && config.access !== 'perKey',
   )
   expect(routes.map((route) => route.url)).toContain('/muster/v1/txn')
-  for (const route of routes) {
+  // It refuses every caller, and reads a small body for the service's name.
+  const open = routes.filter(({ config }) => config.access === 'anyone')
+  expect(open).toMatchObject([{ url: '/v1/agent/service/register', config: { bodyBytesMax: 64 * 1024 } }])
+  for (const route of routes.filter((each) => !open.includes(each))) {
     for (const login of ['', `Authorization: Basic ${btoa('al:wrong')}\r\n`]) {
       const head = `${route.method} ${route.url} HTTP/1.1\r\nHost: a\r\n${login}Content-Length: 1000\r\n\r\n`
       expect(parseAnswer(await exchange(Number(new URL(url).port), head)).status, head).toBe(401)
