@@ -88,9 +88,18 @@ export class LocalAgent {
     return this.#instances.size
   }
 
-  /** Takes up the saved registrations. Call it once, before anything else. Rejects if their folder cannot be read. */
+  /** Takes up the saved registrations. Call it once, before anything else. */
   async resume(): Promise<void> {
-    for (const path of await this.#files.list()) {
+    // A proxy with a connection file needs no data directory for anything else, so it keeps serving without one.
+    const paths = await this.#files.list().catch((error: unknown) => {
+      const fields = { folder: this.#files.folder, reason: messageOf(error) }
+      this.#options.log.error(
+        fields,
+        'cannot read the saved registrations: give the proxy a --data-dir that it may use',
+      )
+      return []
+    })
+    for (const path of paths) {
       if (this.#isClosed) return
       try {
         const instance = this.#create(this.#files.read(path))

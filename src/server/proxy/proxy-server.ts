@@ -199,7 +199,7 @@ export class ProxyServer {
     return this.#listeners.listen(urls)
   }
 
-  /** Takes up the saved registrations. Call it once, after `listen`. Rejects if their folder cannot be read. */
+  /** Takes up the saved registrations. Call it once, after `listen`. */
   async resumeRegistrations(): Promise<void> {
     await resultWithin(RESUME_DELAY_MS_MAX, this.hasMembers)
     await this.#agentApi.resume()

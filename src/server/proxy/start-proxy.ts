@@ -62,12 +62,12 @@ export async function startProxy(
       log.warn({ err: error }, 'cannot remember where the members are: the next start asks those of the options')
     })
   }
-  const throwUnusable = (error: unknown): never => {
-    const message = `cannot use "${dataDir}" as data directory: ${messageOf(error)}`
-    throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', message, { cause: error })
-  }
   // Write the file now, so that the next start is also as a proxy, even if no member has responded by then.
-  if (connectionOptions === undefined) await writeClusterFile(dataDir, saved ?? { peerUrls }).catch(throwUnusable)
+  if (connectionOptions === undefined)
+    await writeClusterFile(dataDir, saved ?? { peerUrls }).catch((error: unknown) => {
+      const message = `cannot use "${dataDir}" as data directory: ${messageOf(error)}`
+      throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', message, { cause: error })
+    })
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
     agent: agentOptionsOf(config),
@@ -118,7 +118,7 @@ export async function startProxy(
   }
   return {
     ready: listenAll(config.listenClientUrls, (urls) => proxy.listen(urls), log)
-      .then(() => proxy.resumeRegistrations().catch(throwUnusable))
+      .then(() => proxy.resumeRegistrations())
       .then(() => proxy.hasMembers),
     finished,
     stop: () => {

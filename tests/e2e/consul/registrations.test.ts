@@ -261,6 +261,19 @@ test('a registration that cannot be saved, or is one too many, is refused and no
   expect(Object.keys(await statuses())).toHaveLength(1)
 })
 
+test('a proxy whose data directory is unusable still starts and serves reads', async () => {
+  const { cluster } = await openAgentSite()
+  const url = `http://127.0.0.1:${await freePort()}`
+  const proxy = cluster.start(
+    `musterd --proxy on --proxy-connection shop.json --data-dir shop.json/data --listen-client-urls ${url}`,
+  )
+  await proxy.untilOutput(/is ready/)
+  await proxy.untilOutput(/cannot read the saved registrations/)
+  const { get, register } = callerAt(url)
+  expect(await get('catalog/services')).toEqual({})
+  expect(await register()).toMatchObject({ status: 503 })
+})
+
 test('a definition that was saved with a byte-order mark registers', async () => {
   const { put } = await (await openAgentSite()).startProxy()
   expect(await put('service/register', '\ufeff{"name": "shop", "port": 80}\r\n')).toEqual(OK)
