@@ -274,6 +274,16 @@ test('a proxy whose data directory is unusable still starts and serves reads', a
   expect(await register()).toMatchObject({ status: 503 })
 })
 
+test('an instance without an address gets the one that its proxy advertises', async () => {
+  const { cluster } = await openAgentSite()
+  const url = `http://127.0.0.1:${await freePort()}`
+  const urls = `--listen-client-urls ${url} --advertise-client-urls http://192.0.2.7:8500`
+  await cluster.start(`musterd --proxy on --proxy-connection shop.json ${urls}`).untilOutput(/is ready/)
+  const { get, register } = callerAt(url)
+  await register()
+  expect(await get('agent/service/shop')).toMatchObject({ Address: '192.0.2.7' })
+})
+
 test('a definition that was saved with a byte-order mark registers', async () => {
   const { put } = await (await openAgentSite()).startProxy()
   expect(await put('service/register', '\ufeff{"name": "shop", "port": 80}\r\n')).toEqual(OK)
