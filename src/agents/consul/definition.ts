@@ -108,7 +108,7 @@ function methodOf(
     throw new Refusal('invalid', 'a check needs exactly one of HTTP, TCP, GRPC and TTL')
   if (check.TTL) return { ttlMs: check.TTL }
   if (!check.Interval) throw new Refusal('invalid', 'an HTTP, TCP or GRPC check needs an Interval')
-  // The check of a remote machine connects by address, or its owner could point the name at the proxy's own machine later.
+  // Connect to a remote caller by its address. Otherwise it could later point its name at the proxy's own machine.
   const { host, ...target } = targetOf(check, machine.isRemote ? machine.address : undefined)
   const options = {
     ...target,

@@ -31,7 +31,7 @@ const NO_CHECKS: CheckResult = { status: 'passing', reason: publicReason`it has 
 export interface LocalInstanceContext extends Readonly<typeof CRITICAL_LIMITS> {
   readonly logins: Logins
   readonly probeSemaphore: Semaphore
-  /** Called when `saved` has changed by itself. */
+  /** Called when `saved` has changed without a request, and has to be written again. */
   onChanged(instance: LocalInstance): void
   onCriticalTooLong(instance: LocalInstance): void
   /** Called if the cluster denies the permission for an instance that was accepted during an outage. */
@@ -71,7 +71,7 @@ export class LocalInstance {
     return this.#key === other.#key && this.saved.login === other.saved.login
   }
 
-  /** @param previous An earlier registration with this id. If the address is the same, its checks pass on their status. */
+  /** @param previous An earlier registration with this id. If the address is the same, each check keeps its status. */
   start(previous?: LocalInstance): void {
     const inherited = previous !== undefined && previous.#address === this.#address ? previous.checks : []
     const statusOf = (id: string) => inherited.find(({ definition }) => definition.id === id)?.result?.status
@@ -116,7 +116,7 @@ export class LocalInstance {
   #startChecks(statusOf: (check: RunningCheck) => CheckStatus): void {
     const { probeSemaphore, criticalMsMin } = this.#context
     for (const check of this.checks) check.start(statusOf(check), probeSemaphore)
-    // Every check gets its chance to pass, however long the instance was critical before a restart.
+    // An instance may have been critical for long before a restart. Its checks still need time to pass.
     this.#removableAtMs = Date.now() + Math.max(criticalMsMin, ...this.definition.checks.map(({ ttlMs = 0 }) => ttlMs))
     this.#publish()
     if (this.saved.isUnconfirmed) void this.#confirm()

@@ -1,5 +1,5 @@
 /**
- * Options for proxy mode, in which the process stores no data and forwards requests to a cluster.
+ * Options for proxy mode, in which the process stores no keys and forwards requests to a cluster.
  */
 import { optionGroup } from '../option.ts'
 
@@ -10,7 +10,7 @@ export const PROXY_ROWS = optionGroup('Proxy', {
     placeholder: 'MODE',
     defaultValue: 'off',
     choices: ['off', 'on', 'readonly'],
-    help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). A data directory that was used by a member or a proxy stays in that role, whatever this option says; with readonly, that of a member is refused.',
+    help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). With on, it also takes registrations from clients of Consul, and saves them in its data directory. A data directory that was used by a member or a proxy stays in that role, whatever this option says; with readonly, that of a member is refused.',
   },
   proxyConnection: {
     flag: 'proxy-connection',
