@@ -5,6 +5,8 @@
 # The npmrc finds the CA certificates at /run/secrets/ca.
 
 FROM node:26-bookworm-slim AS build
+# For /opt/muster, the folder that runs in any image: docs/own-image.md.
+RUN apt-get update && apt-get install --yes --no-install-recommends gcc patchelf && rm -rf /var/lib/apt/lists
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 # Without install scripts: the native parts come prebuilt, and the image brings the Node.js that contributors get pinned.

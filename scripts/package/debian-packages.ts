@@ -9,20 +9,24 @@ import { join, relative } from 'node:path'
 import { openDebianArchive } from './debian-archive.ts'
 import { ARCHITECTURES, type Architecture, run } from './platform.ts'
 
-const LOADERS: Readonly<Record<Architecture, string>> = {
+export const LOADERS: Readonly<Record<Architecture, string>> = {
   x64: 'ld-linux-x86-64.so.2',
   arm64: 'ld-linux-aarch64.so.1',
 }
 
-/** By package. `sh` is Debian's name for dash. */
-const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
+/** What Node.js and the native parts of packages need, by package. */
+const NODE_LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   libc6: ['libc.so.6', 'libdl.so.2', 'libm.so.6', 'libpthread.so.0'],
   'libgcc-s1': ['libgcc_s.so.1'],
   'libstdc++6': ['libstdc++.so.6'],
   libatomic1: ['libatomic.so.1'],
+}
+const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
+  ...NODE_LIBRARIES,
   libselinux1: ['libselinux.so.1'],
   'libpcre2-8-0': ['libpcre2-8.so.0'],
 }
+/** `sh` is Debian's name for dash. */
 const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   dash: ['dash'],
   coreutils: 'cat cut date df du env head id ls mkdir rm seq sleep tail tr wc'.split(' '),
@@ -35,17 +39,19 @@ export interface DebianFile {
   readonly from: string
   /** In the image. */
   readonly to: string
+  readonly isForNode: boolean
 }
 
 export function debianFiles(root: string, arch: Architecture): readonly DebianFile[] {
   const { triplet } = ARCHITECTURES[arch]
+  const forNode = [LOADERS[arch], ...Object.values(NODE_LIBRARIES).flat()]
   // Packages of this release still say /lib and /bin, which whole systems have as links to /usr.
   const find = (name: string, to: string): DebianFile => {
     const from = [join(root, 'usr', to), join(root, to)]
       .map((folder) => join(folder, name))
       .find((file) => existsSync(file))
     if (from === undefined) throw new Error(`${name} is missing in ${root}: the image needs it`)
-    return { from, to: join('usr', to, name) }
+    return { from, to: join('usr', to, name), isForNode: forNode.includes(name) }
   }
   return [
     ...[LOADERS[arch], ...Object.values(LIBRARIES).flat()].map((name) => find(name, `lib/${triplet}`)),

@@ -3,13 +3,15 @@
  * release to release, so that an upgrade fetches little, and `user/`, which belongs to the user whom the image runs as.
  *
  * Owns: what stands where. The names and places of etcd's images are kept, since manifests and `docker exec` lines have them.
+ * All that muster needs is in one folder, which users copy into their own images. The usual places have links into it.
  */
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { LICENCE, trim } from './application.ts'
 import { billOfMaterials } from './bill-of-materials.ts'
 import { debianFiles, debianLicences, installedPackages, loaderLink } from './debian-packages.ts'
 import { bundledPackages, type NpmPackage, withDependencies } from './npm-packages.ts'
+import { bindToOwnLibraries, compileLauncher, OWN } from './own-folder.ts'
 import { type Architecture, makeReadableForAll, ROOT } from './platform.ts'
 import { stripProgram } from './strip.ts'
 
@@ -48,18 +50,28 @@ function addSystem({ arch, debian, osRelease, node }: ImageSources, root: string
     mkdirSync(dirname(join(root, to)), { recursive: true })
     writeFileSync(join(root, to), text)
   }
-  for (const { from, to } of debianFiles(debian, arch)) put(from, to, 0o755)
+  for (const { from, to, isForNode } of debianFiles(debian, arch)) {
+    const place = isForNode ? join(OWN.libraries, basename(to)) : to
+    put(from, place, 0o755)
+    if (isForNode) link(root, to, place)
+  }
   symlinkSync('dash', join(root, 'usr/bin/sh'))
   const [loader, program] = loaderLink(arch)
   mkdirSync(join(root, 'usr/lib64'))
   symlinkSync(program, join(root, loader))
   for (const name of ['bin', 'lib', 'lib64']) symlinkSync(`usr/${name}`, join(root, name))
 
-  put(node.program, 'usr/local/bin/node', 0o755)
-  stripProgram(join(root, 'usr/local/bin/node'))
-  put(node.licence, 'usr/share/doc/nodejs/LICENSE')
+  put(node.program, OWN.node, 0o755)
+  bindToOwnLibraries(join(root, OWN.node), arch)
+  stripProgram(join(root, OWN.node))
+  link(root, 'usr/local/bin/node', OWN.node)
+  put(node.licence, join(OWN.share, 'doc/nodejs/LICENSE'))
   put(osRelease, 'usr/lib/os-release')
-  for (const path of debianLicences(debian)) put(join(debian, path), path)
+  for (const path of debianLicences(debian)) put(join(debian, path), join(OWN.share, relative('usr/share', path)))
+  // One link for each, since images that are built on this one add folders of their own beside them.
+  for (const name of ['common-licenses', ...readdirSync(join(root, OWN.share, 'doc')).map((one) => `doc/${one}`)]) {
+    link(root, join('usr/share', name), join(OWN.share, name))
+  }
   // Where scanners look for packages in images that have no dpkg.
   for (const { name, paragraph } of installedPackages(debian)) write(`var/lib/dpkg/status.d/${name}`, `${paragraph}\n`)
   write('etc/passwd', `root:x:0:0:root:/root:/bin/sh\nnode:x:${LAYERS.user}:${LAYERS.user}::/home/node:/bin/sh\n`)
@@ -73,7 +85,7 @@ function addSystem({ arch, debian, osRelease, node }: ImageSources, root: string
 
 function addMuster(sources: ImageSources, root: string): void {
   const { application, arch } = sources
-  const app = join(root, 'app')
+  const app = join(root, OWN.app)
   mkdirSync(app, { recursive: true })
   for (const name of ['package.json', 'dist/bin', 'dist/console']) {
     cpSync(join(application, name), join(app, name), { recursive: true })
@@ -83,7 +95,7 @@ function addMuster(sources: ImageSources, root: string): void {
   }
   trim(join(app, 'node_modules'), arch)
 
-  const doc = join(root, 'usr/share/doc/musterd')
+  const doc = join(root, OWN.share, 'doc/musterd')
   mkdirSync(doc, { recursive: true })
   cpSync(join(ROOT, 'LICENSE'), join(doc, 'LICENSE'))
   const packages = bundledPackages()
@@ -93,14 +105,22 @@ function addMuster(sources: ImageSources, root: string): void {
     billOfMaterials({ ...sources, packages, debian: installedPackages(sources.debian) }),
   )
 
-  const commands = join(root, 'usr/local/bin')
-  mkdirSync(commands, { recursive: true })
-  const link = (names: readonly string[], program: string): void => {
-    for (const name of names) symlinkSync(`/app/dist/bin/${program}.js`, join(root, name))
+  link(root, 'usr/share/doc/musterd', join(OWN.share, 'doc/musterd'))
+  link(root, 'app', OWN.app)
+
+  for (const [command, nameInEtcd] of Object.entries({ musterd: 'etcd', muster: 'etcdctl' })) {
+    const script = join(OWN.app, `dist/bin/${command}.js`)
+    compileLauncher(script, join(root, OWN.commands, command), arch)
+    // Not to the launcher: in this image, a NODE_OPTIONS is meant for muster.
+    for (const name of [`usr/local/bin/${command}`, `usr/local/bin/${nameInEtcd}`, nameInEtcd]) link(root, name, script)
   }
-  link(['usr/local/bin/musterd', 'usr/local/bin/etcd', 'etcd'], 'musterd')
-  link(['usr/local/bin/muster', 'usr/local/bin/etcdctl', 'etcdctl'], 'muster')
   makeReadableForAll(root)
+}
+
+/** Both paths are in the image. The link is relative, so that it also holds where a scanner has unpacked the layers. */
+function link(root: string, path: string, target: string): void {
+  mkdirSync(dirname(join(root, path)), { recursive: true })
+  symlinkSync(relative(dirname(join(root, path)), join(root, target)), join(root, path))
 }
 
 /** What a bundle holds has to bring its terms along. */

@@ -8,6 +8,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import process from 'node:process'
 import type { Readable } from 'node:stream'
+import { inheritedEnv } from './inherited-env.ts'
 import { reasonNotToStart, trackIfStuck } from './stuck-commands.ts'
 
 /** How long to wait for output after the command exits, since a daemon may hold the pipes open forever. */
@@ -48,7 +49,7 @@ export function runShell(command: string, options: ShellOptions): Promise<{ outc
   const why = reasonNotToStart(name)
   if (why !== undefined) return Promise.resolve({ outcome: { kind: 'refused', why }, output: '' })
   return new Promise((done) => {
-    const env = { ...process.env, ...options.variables }
+    const env = { ...inheritedEnv(), ...options.variables }
     const child = spawn('/bin/sh', ['-c', command], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     const { pid } = child
     // If file descriptors are exhausted, there are no streams and an `error` event follows.

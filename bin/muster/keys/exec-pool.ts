@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import process from 'node:process'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import { printNotice } from '../cli/exit.ts'
 import { CommandFailed, ETCDCTL_EXIT } from '../etcdctl/failures.ts'
 
@@ -48,7 +48,7 @@ export class ExecPool {
     }
     const [program = '', ...args] = this.#argv
     const child = spawn(program, args, {
-      env: { ...process.env, ...variables },
+      env: { ...inheritedEnv(), ...variables },
       stdio: ['ignore', 'inherit', 'inherit'],
     })
     this.#running.add(child)

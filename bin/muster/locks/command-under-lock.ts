@@ -5,12 +5,12 @@
  * process are forwarded to the command.
  */
 import { constants } from 'node:os'
-import process from 'node:process'
 import { Orphans } from '../../../src/agents/supervisor/orphans.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { marginMs } from '../../../src/client/coordination/keep-alive-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import { IS_UNDER_NOHUP } from '../../../src/platform/terminal.ts'
 import { formatError, printNotice } from '../cli/exit.ts'
 import { runtimeFolder } from '../cli/runtime-folder.ts'
@@ -70,7 +70,7 @@ export class CommandUnderLockRunner implements Disposable {
       // A command that cannot be signalled keeps the lock until it ends.
       settings: { abandonTimeoutMs: Number.POSITIVE_INFINITY },
     })
-    supervisor.env = { ...process.env, ...env }
+    supervisor.env = { ...inheritedEnv(), ...env }
     const receivedStop = this.#signals.supervise(supervisor, { passesStopSignal: true })
     // A lock counts as lost a safety margin before its TTL ends. Use half of that margin. The other half allows for a machine that is slow
     // to kill the command.

@@ -2,6 +2,7 @@
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { allowCachedOption, type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, keyPath, resolveClientOptions } from '../cli/connection.ts'
@@ -88,7 +89,7 @@ async function pipelineOf(flags: EnvFlags, prefix: string, argv: readonly string
     argv,
     flags,
     variables: { ...variablesOf(flags, prefixes), splayMs: flags.group === undefined ? (flags.splay ?? 0) : 0 },
-    environmentOf: (variables) => ({ ...(flags.pristine !== true && process.env), ...variables }),
+    environmentOf: (variables) => ({ ...(flags.pristine !== true && inheritedEnv()), ...variables }),
     changes: { variableSignal },
     check: healthCheckOf(flags),
     lifecycle: lifecycleOf(flags),

@@ -1,5 +1,4 @@
 /** The part of the pipeline that writes files from templates. It is loaded only if there are templates, to save memory. */
-import process from 'node:process'
 import { RenderAgent, type RenderAgentOptions } from '../../../src/agents/render/agent.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
 import { SYSTEM_RESOLVER } from '../../../src/agents/render/system-resolver.ts'
@@ -10,6 +9,7 @@ import { serveStatus } from '../../../src/agents/status-server.ts'
 import type { StoreHealth } from '../../../src/agents/store-health.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import type { SignalHandlers } from './signals.ts'
 
 export interface FilesPart extends Pick<RenderAgentOptions, 'load'> {
@@ -55,8 +55,8 @@ export async function renderFiles(
       ...{ noop, syncOnly, keepStageFile, hasLogin, log },
       isInGroup: group !== undefined,
       rollback: rollbackMs === undefined ? undefined : { settleMs: rollbackMs },
-      host: { env: process.env, nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: false },
-      reloadPorts: { notifyChild, env: process.env },
+      host: { env: inheritedEnv(), nowMs: Date.now, resolver: SYSTEM_RESOLVER, utc: false },
+      reloadPorts: { notifyChild, env: inheritedEnv() },
     },
   })
   const isOnTrial = (): boolean => group?.isOnTrial === true

@@ -20,6 +20,7 @@ import { AGENT_VARIABLE, OuterListing } from '../../../src/agents/supervisor/out
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import { type CacheFlags, createStateCache } from '../cli/cache-flag.ts'
 import type { CommandLog } from '../cli/log.ts'
 import { runtimeFolder } from '../cli/runtime-folder.ts'
@@ -78,7 +79,7 @@ export async function runPipeline(pipeline: Pipeline, log: CommandLog): Promise<
   await registration?.guardPort(supervisor)
 
   const environmentOf = (keys: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
-    ...(pipeline.environmentOf?.(keys) ?? process.env),
+    ...(pipeline.environmentOf?.(keys) ?? inheritedEnv()),
     ...registration?.variables,
   })
   const configuration = new ProgramConfiguration({

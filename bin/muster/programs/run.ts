@@ -11,6 +11,7 @@ import type { Command } from 'commander'
 import { resolveService } from '../../../src/agents/register/service.ts'
 import { findLivePath } from '../../../src/agents/rollout/versioned-keys.ts'
 import { serviceName } from '../../../src/catalog/names.ts'
+import { inheritedEnv } from '../../../src/platform/inherited-env.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { resolveClientOptions } from '../cli/connection.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
@@ -116,7 +117,7 @@ function portCheckOf(flags: RunFlags): ReturnType<typeof checkOptionsOf> {
 
 /** Hides systemd's variables from the program, because this process notifies systemd itself. */
 function environmentOf(keys: NodeJS.ProcessEnv, { pristine, dev }: RunFlags, log: CommandLog): NodeJS.ProcessEnv {
-  const inherited = pristine === true ? {} : { ...process.env, NOTIFY_SOCKET: undefined, WATCHDOG_USEC: undefined }
+  const inherited = pristine === true ? {} : { ...inheritedEnv(), NOTIFY_SOCKET: undefined, WATCHDOG_USEC: undefined }
   if (dev !== true) return { ...inherited, ...keys }
   const names = Object.keys(keys).filter((name) => name in inherited)
   if (names.length > 0) log.info({ names }, 'variables of the shell override these keys')
