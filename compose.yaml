@@ -30,6 +30,8 @@ x-member: &member
 x-cluster: &cluster
   MUSTER_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
   MUSTER_INITIAL_CLUSTER_TOKEN: muster-compose
+  # A member that has lost its volume gets everything from the others. Two such members found no empty cluster.
+  MUSTER_DAMAGED_DATA: rejoin
   # Host names for services: every member answers containers on the same network.
   MUSTER_LISTEN_DNS: 0.0.0.0:5353
 

@@ -71,16 +71,15 @@ export function decideAdmission(
     .map(({ url, listing }) => ({ url, listing, listedSelf: findSelfIn(listing, joiner, progress) }))
     .filter((peer) => isOurCluster(peer, joiner, progress))
   const knownCluster = joiner.state === 'new' ? joiner.identity?.clusterId : undefined
-  // Saved to disk, because the member that revealed the earlier data may be restarting during the next probe.
-  const hadData =
-    listings.some(({ listing }) => listing.bindings?.isForced === true) ||
-    peers.some(({ listedSelf }) => listedSelf !== undefined && listedSelf.clientURLs.length > 0)
-  if (hadData && knownCluster !== undefined && knownCluster !== progress.knownCluster) {
+  // Saved to disk, because the member that revealed the cluster may be restarting during the next probe.
+  const isFounded = peers.length > 0 || listings.some(({ listing }) => listing.bindings?.isForced === true)
+  if (isFounded && knownCluster !== undefined && knownCluster !== progress.knownCluster) {
     return { kind: 'saveProgress', progress: { ...progress, knownCluster } }
   }
   if (peers.length > 0) return decideJoin(joiner, progress, peers)
   if (joiner.state === 'existing') {
-    if (probes.some((probe) => 'isUnasked' in probe)) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
+    if (joiner.mayRejoin || probes.some((probe) => 'isUnasked' in probe))
+      return { kind: 'wait', reasons: waitReasons(probes, joiner) }
     const last = listings.at(-1)
     return (last === undefined ? undefined : checkInitialCluster(joiner, last.listing)) ?? NO_PEER_RESPONDED
   }
@@ -146,6 +145,9 @@ function decideBootstrap(
     ({ clusterId, memberId }) => clusterId === self.clusterId && memberId !== self.memberId,
   )
   const others = [...new Map(sameCluster.map((other) => [other.memberId, other])).values()]
+  // With `rejoin`, an empty directory may be a lost one, and a member that does not respond may hold the only copy of the data.
+  const hasMetAll = self.pledge.promised !== undefined || others.length + 1 === joiner.initialCluster.length
+  if (joiner.mayRejoin && !hasMetAll) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
   const step = paxosStep(self, others, joiner.initialCluster.length, incarnation)
   if (step === undefined) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
   if ('pledge' in step) {
@@ -168,8 +170,9 @@ function decideJoin(joiner: JoiningMember, progress: JoinProgress, peers: readon
   }
   const isTaken = (id: MemberId): boolean => wasBoundElsewhere(id, joiner, progress, peers)
   const unbound = peers.filter(({ listedSelf }) => listedSelf !== undefined && !isTaken(listedSelf.id))
+  // With `rejoin`, `--initial-cluster` only says where to ask: it may have been written before the members changed.
   const mismatches = unbound.map(({ listing }) =>
-    joiner.state === 'existing' ? checkInitialCluster(joiner, listing) : undefined,
+    joiner.state === 'existing' && !joiner.mayRejoin ? checkInitialCluster(joiner, listing) : undefined,
   )
   const claimable = unbound.filter((_, at) => mismatches[at] === undefined)
   const isRetry = !joiner.mayRejoin && mayRetry(joiner, progress, peers)
@@ -268,7 +271,8 @@ function waitReasons(
         : `${url} waits to found another cluster: compare the flags`
     }
     const { clusterId } = probe.listing
-    if (identity === undefined) return `no member of cluster ${clusterId} has the peer URLs ${peerUrls.join(', ')}`
+    if (identity === undefined)
+      return `no member of cluster ${clusterId} has the peer URLs ${peerUrls.join(', ')}: add one with muster member add`
     if (clusterId === identity.clusterId) return `${url} belongs to another founding of cluster ${clusterId}`
     return `${url} belongs to another cluster (MUSTER_PEER_CLUSTER: cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`
   })

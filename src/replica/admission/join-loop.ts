@@ -56,7 +56,7 @@ export async function runJoinLoop(
     progress = next
     persisted = next
   }
-  const backoff = new JoinBackoff(ports)
+  const backoff = new JoinBackoff(ports, joiner.mayRejoin)
   for (;;) {
     const probes = await ports.probe(joiner.otherUrls)
     const decision = decideAdmission(joiner, progress, probes, ports.randomId())
@@ -112,11 +112,15 @@ async function sendUnlessDuplicate(request: AddressedJoinRequest, ports: JoinLoo
 /** Pauses between rounds, and logs the reasons when they change. */
 class JoinBackoff {
   readonly #ports: JoinLoopPorts
+  readonly #bootstrapSummary: string
   #waitedMs = 0
   #lastLogged = { sentence: '', atMs: 0 }
 
-  constructor(ports: JoinLoopPorts) {
+  constructor(ports: JoinLoopPorts, mayRejoin: boolean) {
     this.#ports = ports
+    this.#bootstrapSummary = mayRejoin
+      ? 'this member has no data. With --damaged-data=rejoin, it founds a cluster only once all initial members have answered'
+      : 'this member is new, and waits until it can reach a majority of the cluster'
   }
 
   waitToRejoin(reasons: readonly string[]): Promise<void> {
@@ -127,8 +131,7 @@ class JoinBackoff {
   /** @param waitingCount How many other initial members are waiting too. */
   waitForInitialMembers(reasons: readonly string[], waitingCount: number): Promise<void> {
     const hasWaitedLong = this.#waitedMs >= BOOTSTRAP_QUIET_MS
-    if (hasWaitedLong)
-      this.#logReasons('this member is new, and waits until it can reach a majority of the cluster', reasons)
+    if (hasWaitedLong) this.#logReasons(this.#bootstrapSummary, reasons)
     return this.#sleep(waitingCount > 0 && !hasWaitedLong ? STEP_MS : BOOTSTRAP_POLL_MS)
   }
 

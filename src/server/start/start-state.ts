@@ -112,6 +112,10 @@ async function resolveFirstStartFlags(
     (token) => initialMemberId(flags.peerUrls, token),
     { log },
   )
+  // A member that was added later is not in the list, and may still use it to find its cluster.
+  const { initialCluster } = config
+  if (flags.mayRejoin && initialCluster.length > 0 && !initialCluster.some(({ name }) => name === flags.name))
+    return { ...startFlags(config), initialClusterState: 'existing' }
   checkBootstrap(config)
   return {
     ...startFlags(config),

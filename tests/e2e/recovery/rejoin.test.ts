@@ -26,7 +26,7 @@ test('a wiped member that starts first does not help elect a lagging member, so 
   await put(a, '/precious')
   await Promise.all([wipe(a), b.kill()])
   a.spawn()
-  await a.child.untilOutput(/waits until it can reach a majority/)
+  await a.child.untilOutput(/once all initial members have answered/)
   c.spawn()
   await a.child.untilOutput(/waits to rejoin .*not a majority/)
   b.spawn()
@@ -35,8 +35,38 @@ test('a wiped member that starts first does not help elect a lagging member, so 
   expect((await listed(b)).map(({ id }) => id)).not.toContain(before.find(({ name }) => name === 'a')?.id)
 })
 
+test('two wiped members with rejoin found no cluster, and join the one that the survivor forces', async () => {
+  const { members, again, start, put, has } = await planThree({ args: [REJOIN] })
+  const [a, b, c] = members
+  await start()
+  await put(a, '/only-copy')
+  await a.terminate()
+  await Promise.all([wipe(b), wipe(c)])
+  for (const member of [b, c]) member.spawn()
+  for (const member of [b, c]) await member.child.untilOutput(/once all initial members .*has no cluster yet either/)
+  const alone = again(a, { args: ['--force-new-cluster'] })
+  await alone.start()
+  for (const member of [b, c]) {
+    await muster(alone, 'member', 'add', '--wait', '1m', member.name, peerUrl(member))
+    await member.untilReady()
+    expect(await has(member, '/only-copy')).toBe(true)
+  }
+})
+
+test('with rejoin, a member that is not in --initial-cluster waits until it is added', async () => {
+  const { members, again, put, has } = await planThree()
+  const [a, b] = members.map((member) => again(member, { initialCluster: `a=${peerUrl(members[0])}`, args: [REJOIN] }))
+  await a.start()
+  await put(a, '/old')
+  b.spawn()
+  await b.child.untilOutput(/add one with muster member add/)
+  await muster(a, 'member', 'add', 'b', peerUrl(b))
+  await b.untilReady()
+  expect(await has(b, '/old')).toBe(true)
+})
+
 test('a surviving member refuses the new cluster that two wiped members bootstrap, and its data can be recovered', async () => {
-  const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN, '--snapshot-count=10'] })
+  const { cluster, members, again, start, put, has } = await planThree({ args: ['--snapshot-count=10'] })
   const [a, b, c] = members
   await start()
   await put(a, '/only-copy')

@@ -74,6 +74,7 @@ describe('an initial member with an empty data directory', () => {
 
   test.each([
     ['a member that knows it has run before', running(SERVED), 'wait'],
+    ['a restarted member that has not applied its log yet', running(FREE, { [A]: 'd0' }), 'wait'],
     [
       'a surviving member that forced a new cluster',
       running([entry('b')], {}, { clusterId: 'c2', bindings: { disks: {}, isForced: true } }),
@@ -86,8 +87,19 @@ describe('an initial member with an empty data directory', () => {
       applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} },
     }
     const { kind, progress } = decided([empty, answer])
-    expect(kind).toMatch(/wait|rejected/)
+    expect(kind).toMatch(/wait|rejected|sendRequests/)
     expect(decided([empty], {}, undefined, progress).kind).toBe(later)
+  })
+
+  test('with rejoin, begins a bootstrap only with all initial members, and finishes it with a majority', () => {
+    const [b, c] = ['b', 'c'].map((name) => ({
+      url: `http://${name}`,
+      applicant: { clusterId, memberId: idOf(name), disk: `d${name}`, pledge: {} },
+    }))
+    expect(decided([b, SILENT], REJOIN)).toMatchObject({ kind: 'wait' })
+    const { progress } = decided([b, c], REJOIN)
+    const promiser = { ...b, applicant: { ...b.applicant, pledge: progress.pledged.pledge } }
+    expect(decided([promiser, SILENT], REJOIN, undefined, progress).progress.pledged.pledge).toHaveProperty('accepted')
   })
 
   test('does not count initial members that were started with different flags', () => {
@@ -153,6 +165,13 @@ describe('a member that joins an existing cluster', () => {
       code: 'MUSTER_JOIN_FAILED',
       message: expect.stringMatching(said),
     })
+  })
+
+  test('with rejoin, waits for a response and to be added, and joins although its member list is out of date', () => {
+    const flags = { ...EXISTING, ...REJOIN }
+    expect(decided([SILENT], flags)).toMatchObject({ kind: 'wait' })
+    expect(decided([running(OTHERS)], flags)).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/member add/)] })
+    expect(decided([running([entry('a', false), entry('b')])], flags)).toMatchObject(asks('claim'))
   })
 
   test('matches its peer URLs in any order, and treats localhost as 127.0.0.1', () => {
