@@ -126,13 +126,20 @@ function stop(signal: NodeJS.Signals): void {
     void flushAndExit(0)
     return
   }
+  const server = runningServer
+  if (config.shutdownDelayMs === 0) return stopInTime(server)
+  server.drain()
+  setTimeout(() => stopInTime(server), config.shutdownDelayMs)
+}
+
+function stopInTime(server: RunningServer): void {
   setTimeout(() => {
     const printed = printFatal(`gave up on a graceful shutdown after ${STOP_MS_MAX} ms`, {
       code: 'MUSTER_STOP_TOO_SLOW',
     })
     void printed.finally(() => process.exit(1))
   }, STOP_MS_MAX)
-  runningServer.stop().then(() => flushAndExit(0), fail)
+  server.stop().then(() => flushAndExit(0), fail)
 }
 
 /**

@@ -97,6 +97,7 @@ export class HttpServer {
       slicer: new TimeSlicer(limits.sliceMsMax),
       inFlight: createLimit('inFlightMax'),
       largeWrites: new LargeWriteQueue(limits, bodyBudget),
+      isDraining: () => this.#listeners.isDraining,
       closing: this.#shutdown.signal,
     }
     this.#keys = new KeysHandler(context)
@@ -119,7 +120,7 @@ export class HttpServer {
       'Requests with a wrong password or token.',
       () => audit.failedLogins,
     )
-    const route = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
+    const route = requestListener(cors, this.app.routing)
     const recordAndRoute: HttpListener = (request, response) => {
       clients.recordRequest(request.socket)
       route(request, response)
@@ -204,6 +205,11 @@ export class HttpServer {
    */
   connect(): Duplex {
     return this.#listeners.connect()
+  }
+
+  /** Keeps serving, but sends clients elsewhere: `/health` fails, and each response closes its connection. */
+  drain(): void {
+    this.#listeners.drain()
   }
 
   /**

@@ -203,6 +203,7 @@ export async function assembleMember(
     clusterId,
     finished,
     connect: () => http.connect(),
+    drain: () => http.drain(),
     stop: stopOnce,
   }
 }

@@ -12,6 +12,8 @@ export interface RunningServer {
   readonly ready: Promise<void>
   /** Resolves when the server has stopped: with the error that stopped it, or with undefined after `stop`. */
   readonly finished: Promise<Error | undefined>
+  /** Announces a stop. The server keeps serving, but closes each connection after its response. A member's `/health` fails too. */
+  drain(): void
   /** Safe to call twice. */
   stop(): Promise<void>
   /** A human-readable description of the server and its URLs. Call it once `ready` has resolved. */
@@ -32,6 +34,8 @@ export interface RunningMember {
   readonly clusterId: string
   /** Opens an in-process client connection. @returns the client's end. @throws Error if the member is not serving clients. */
   connect(): Duplex
+  /** See `RunningServer.drain`. */
+  drain(): void
   /**
    * Transfers leadership, completes or fails pending requests, flushes and closes. Safe to call twice. The options of the first call apply.
    */

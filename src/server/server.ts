@@ -85,6 +85,7 @@ async function runMember(
   return {
     ready: member.ready,
     finished: member.finished,
+    drain: () => member.drain(),
     stop: () => member.stop(),
     describe: () => {
       const addresses = `clients at ${member.clientUrls.join(', ')} and members at ${member.peerUrls.join(', ')}`

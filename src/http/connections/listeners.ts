@@ -71,6 +71,7 @@ export class Listeners {
   readonly #formerServers: Server[] = []
   /** The server ends of in-process connections. */
   readonly #inProcess = new Set<Duplex>()
+  #isDraining = false
 
   constructor({
     clients,
@@ -85,6 +86,7 @@ export class Listeners {
     const serialized = serializeRequests(listener, limits.pipelinedMax)
     this.#listener = (request, response) => {
       if (request.socket instanceof SlowPathConnection) request.socket.trackResponse(response)
+      if (this.#isDraining) response.shouldKeepAlive = false
       serialized(request, response)
     }
     this.#limits = limits
@@ -163,8 +165,22 @@ export class Listeners {
     return clientEnd
   }
 
+  /**
+   * From now on, each response closes its connection and says so. That is the only way to close one without a race against the client's
+   * next request.
+   */
+  drain(): void {
+    this.#isDraining = true
+    this.#fastPath?.drain()
+  }
+
+  get isDraining(): boolean {
+    return this.#isDraining
+  }
+
   /** Stops accepting connections, closes each connection when it becomes idle, and closes the rest after `graceMs`. */
   async close(graceMs: number): Promise<void> {
+    this.drain()
     const servers = [...this.#servers(), ...this.#formerServers]
     const closed = [...servers, ...this.#inProcess].map((open) => once(open, 'close'))
     for (const server of servers) server.close()

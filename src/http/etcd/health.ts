@@ -15,17 +15,18 @@ export const ETCD_VERSION = { server: '2.3.8', cluster: '2.3.0' } as const
 /** The response body of `/version`. */
 export const VERSION_BODY = `{"etcdserver":"${ETCD_VERSION.server}","etcdcluster":"${ETCD_VERSION.cluster}"}`
 
-export async function healthRoutes(app: FastifyInstance, { member, guard }: RouteContext): Promise<void> {
+export async function healthRoutes(app: FastifyInstance, { member, guard, isDraining }: RouteContext): Promise<void> {
   app.get('/version', FOR_ANYONE, (_, reply) => reply.type(JSON_TYPE).send(VERSION_BODY))
   app.get('/health', FOR_ANYONE, async (_, reply) => {
     const hasLeader = await new Promise<boolean>((done) => member.checkLeader(done))
     const alarms = member.alarms()
     const alarm = alarms.find(({ isWarning }) => isWarning !== true)
     // A warning still counts as healthy. Otherwise a tool that removes unhealthy members would remove all of them when their disks fill up.
-    if (hasLeader && alarm === undefined)
+    if (hasLeader && alarm === undefined && !isDraining())
       return JSON.stringify({ health: 'true', reason: alarms[0] && `WARNING ${alarms[0].code}` })
     reply.code(503).header('x-content-type-options', 'nosniff')
-    return `${JSON.stringify({ health: 'false', reason: alarm && `ALARM ${alarm.code}` })}\n`
+    const reason = isDraining() ? 'STOPPING' : alarm && `ALARM ${alarm.code}`
+    return `${JSON.stringify({ health: 'false', reason })}\n`
   })
   app.all('/metrics', FOR_STATUS_READERS, async ({ raw }, reply) => {
     const caller = await new Promise<Caller>((done) => guard.identify(raw, done))

@@ -35,9 +35,11 @@ export class FastPathConnections implements ConnectionOwner {
     this.#open.delete(connection)
   }
 
-  /** Closes the idle connections now, and the others after their next response. */
-  closeIdle(): void {
+  drain(): void {
     this.#isClosing = true
+  }
+
+  closeIdle(): void {
     clearInterval(this.#timeoutTimer)
     for (const connection of this.#open) connection.closeIfIdle()
   }

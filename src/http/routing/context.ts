@@ -35,6 +35,8 @@ export interface RouteContext {
   /** Creates a `SharedLimit` for one of the `HttpLimits`. Its refusals are recorded in `clients`. */
   readonly createLimit: (limit: keyof HttpLimits) => SharedLimit
   readonly largeWrites: LargeWriteQueue
+  /** Whether the server still serves, but is about to close. */
+  readonly isDraining: () => boolean
   /** Aborted when the server closes. */
   readonly closing: AbortSignal
 }

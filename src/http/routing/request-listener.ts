@@ -21,11 +21,9 @@ export type HttpListener = (request: IncomingMessage, response: ServerResponse) 
 /**
  * Builds the listener.
  * @param next fastify's handler.
- * @param isClosing Whether connections must close after their response.
  */
-export function requestListener(cors: Cors, next: HttpListener, isClosing: () => boolean): HttpListener {
+export function requestListener(cors: Cors, next: HttpListener): HttpListener {
   const serve: HttpListener = (request, response) => {
-    if (isClosing()) response.shouldKeepAlive = false
     const violation = protocolErrorOf(request)
     if (violation !== undefined) {
       sendProtocolError(response, violation)

@@ -210,6 +210,10 @@ export class ProxyServer {
     return this.#listeners.addresses()
   }
 
+  drain(): void {
+    this.#listeners.drain()
+  }
+
   /** Stops accepting connections and closes watches. Other requests may finish, and are aborted after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     await this.#agentApi.close()

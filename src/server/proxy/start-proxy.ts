@@ -121,6 +121,7 @@ export async function startProxy(
       .then(() => proxy.resumeRegistrations())
       .then(() => proxy.hasMembers),
     finished,
+    drain: () => proxy.drain(),
     stop: () => {
       stopping ??= stop()
       return stopping

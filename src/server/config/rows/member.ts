@@ -79,6 +79,16 @@ export const MEMBER_ROWS = optionGroup('Member', {
     defaultValue: '',
     help: 'Further URLs that serve /metrics and /health: a comma-separated list, as for --listen-client-urls.',
   },
+  shutdownDelayMs: {
+    flag: 'shutdown-delay',
+    kind: 'integer',
+    placeholder: 'MS',
+    unit: 'milliseconds',
+    defaultValue: '0',
+    min: 0,
+    max: 300_000,
+    help: "How long to keep serving after SIGTERM, so that a load balancer or a Kubernetes Service can notice. Meanwhile each response closes its connection, and a member's /health fails. Too low: requests still arrive when the port closes. Too high: the supervisor kills the process first.",
+  },
   console: {
     flag: 'console',
     kind: 'choice',
