@@ -437,7 +437,6 @@ const KUBERNETES: readonly Deployment[] = [
       },
     },
     outcome: 'serves',
-    warnings: ['unrecognized environment variable ETCD_PORT', 'unrecognized environment variable ETCD_SERVICE_HOST'],
   },
   {
     what: 'the manifest that kubeadm writes',

@@ -83,7 +83,10 @@ export class ProgramRegistration implements AsyncDisposable {
   get variables(): NodeJS.ProcessEnv {
     const { status } = this.#agent
     const instances = status.length > 0 ? status : this.#part.services.map(({ instance }) => instance)
-    return serviceVariables(instances, this.#socketPath)
+    // Kubernetes sets this variable too, in each pod beside a Service named muster. An outer agent's comes with an address.
+    const { MUSTER_SERVICE_ADDRESS: outerAddress } = process.env
+    const foreign = outerAddress === undefined && { MUSTER_SERVICE_PORT: undefined }
+    return { ...foreign, ...serviceVariables(instances, this.#socketPath) }
   }
 
   /** Whether the instance is registered in the store and not drained. `unknown`: the store has not answered. */

@@ -25,6 +25,8 @@ const PREFIXES = ['MUSTER_', 'ETCD_'] as const
 /** Variables of the `muster` CLI and of etcd clients. They cause no warning, since those programs may share an environment with a member. */
 const CLIENT_VARIABLES =
   /^(MUSTER_(ENDPOINTS|CONNECTION|USERNAME|PASSWORD_FILE|TOKEN|TOKEN_FILE|CACERT|CERT|KEY|RUNTIME_DIR|(LOCK|ELECT|SERVICE)\w*)|ETCD_(MACHINES|HOST|WATCH_\w+))$/
+/** The variables that Kubernetes sets in a pod for each Service of its namespace. The group is the Service's name. */
+const SERVICE_LINK = /^(\w+?)_(?:SERVICE_HOST|SERVICE_PORT\w*|PORT|PORT_\d+_\w+)$/
 
 export function readEnvironment(env: EnvironmentVariables): EnvironmentSettings {
   const settings = new Map<string, VariableSetting>()
@@ -46,11 +48,17 @@ export function readEnvironment(env: EnvironmentVariables): EnvironmentSettings 
   return { settings, warnings: [...warnings, ...unknownVariables(env, known)] }
 }
 
+/** A mistaken `MUSTER_PORT=2379` still gets its warning, since it comes without the Service's host. */
+function isServiceLink(name: string, env: EnvironmentVariables): boolean {
+  const [, service] = SERVICE_LINK.exec(name) ?? []
+  return service !== undefined && `${service}_SERVICE_HOST` in env
+}
+
 /** The warnings omit the values, since an unknown variable may hold a secret. */
 function unknownVariables(env: EnvironmentVariables, known: ReadonlySet<string>): readonly string[] {
   return Object.keys(env)
     .filter((name) => PREFIXES.some((prefix) => name.startsWith(prefix)) && !known.has(name) && env[name] !== '')
-    .filter((name) => !CLIENT_VARIABLES.test(name))
+    .filter((name) => !CLIENT_VARIABLES.test(name) && !isServiceLink(name, env))
     .sort()
     .map((name) => `unrecognized environment variable ${name}`)
 }

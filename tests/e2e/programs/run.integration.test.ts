@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { register } from '../../../src/agents/register/register.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
+import { freePort } from '../../support/free-port.ts'
 import { startRunRig } from '../../support/run-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
@@ -19,6 +20,15 @@ test('a program is out of the catalog while it starts or stops, recovers from a 
   expect((await copy.exited).code).toBe(0)
   await rig.saw(copy, `${life}, TERM unlisted`)
   expect(await rig.instances()).toEqual([])
+})
+
+test("a worker does not get the port of Kubernetes' Service as its own, but does get that of an outer agent", async () => {
+  const rig = await startRunRig(cluster(), 'linked')
+  const worker = `muster run linked --no-group -- sh -c 'echo "port=$MUSTER_SERVICE_PORT."'`
+  expect(await rig.run(`MUSTER_SERVICE_PORT=2379 ${worker}`)).toContain('port=.')
+  const port = await freePort()
+  const outer = `MUSTER_SERVICE_PORT=2379 muster register outer --host 127.0.0.1 --port ${port} --`
+  expect(await rig.run(`${outer} ${worker}`)).toContain(`port=${port}.`)
 })
 
 test('a crashed instance stays in the catalog as critical, with its exit status, until it is deregistered', async () => {

@@ -120,6 +120,13 @@ describe('precedence', () => {
     ])
   })
 
+  test("ignores the variables that Kubernetes sets for a Service, but not a user's own MUSTER_PORT", () => {
+    const suffixes = ['SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_CLIENT', 'PORT', 'PORT_2379_TCP', 'PORT_2379_TCP_ADDR']
+    const links = ['MUSTER', 'ETCD_CLIENT'].flatMap((service) => suffixes.map((suffix) => [`${service}_${suffix}`, '1']))
+    expect(load([], Object.fromEntries(links)).warnings).toEqual([])
+    expect(load([], { MUSTER_PORT: '4001' }).warnings).toEqual(['unrecognized environment variable MUSTER_PORT'])
+  })
+
   test('silently ignores the environment variables of the CLI and of old clients', () => {
     const tool = {
       MUSTER_ENDPOINTS: 'http://h:1',
