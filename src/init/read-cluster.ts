@@ -40,13 +40,11 @@ export async function readCluster(client: ClusterClient, options: ClientOptions)
   for (const url of names.keys()) if (!asked.has(url)) asked.set(url, askMember(client, options, url, false))
   const answers = (await Promise.all(asked.values())).flatMap((answer) => {
     if (answer === undefined) return []
-    const name = names.get(answer.url)
+    const { metricsId, ...rest } = answer
+    const name = answer.identity?.member ?? names.get(answer.url)
     // Behind a load balancer, the metrics may be those of another member.
-    return {
-      ...answer,
-      name: answer.identity?.member ?? name,
-      loadedCas: name === undefined ? undefined : answer.loadedCas,
-    }
+    const areOwnMetrics = members?.some((member) => member.name === name && member.id === metricsId) === true
+    return { ...rest, name, loadedCas: areOwnMetrics ? answer.loadedCas : undefined }
   })
   return { members, whyNoMembers, answers, clientCa: loadTlsFiles(options.tls ?? {}).ca }
 }
@@ -65,7 +63,7 @@ async function askMember(
   options: ClientOptions,
   url: string,
   isGiven: boolean,
-): Promise<Omit<MemberAnswer, 'name'> | undefined> {
+): Promise<(Omit<MemberAnswer, 'name'> & { readonly metricsId: string | undefined }) | undefined> {
   const get = (target: string): Promise<RawAnswer> => client.request('GET', target, { endpoint: url, attemptsMax: 1 })
   const textOf = (target: string): Promise<string | undefined> => get(target).then(okText, () => undefined)
   const generation = await (isGiven ? askForGeneration(options, url) : get(GENERATION_PATH)).catch(() => undefined)
@@ -80,6 +78,7 @@ async function askMember(
           sha256: labels['sha256'] ?? '',
           isInUse: value === 1,
         }))
+  const metricsId = parseMetric(metrics ?? '', 'etcd_server_id')[0]?.labels['server_id']
   if (identity !== undefined) {
     const contents = tryParseJson(CONTENTS, await textOf('/muster/v1/folder'))
     // The files are verified, and the first answer is not.
@@ -88,6 +87,7 @@ async function askMember(
       url,
       identity: { cluster, member, generation: accepted, isRefusing: identity.isRefusing },
       loadedCas,
+      metricsId,
       contents,
     }
   }
@@ -98,7 +98,7 @@ async function askMember(
       ({ status }) => status === 401 && options.auth !== undefined,
       (error: Error) => isUnknownCa(error.cause),
     ))
-  return { url, loadedCas, rejectsAdminFolder }
+  return { url, loadedCas, metricsId, rejectsAdminFolder }
 }
 
 /**

@@ -10,7 +10,7 @@ import { DISK } from '../../../src/init/machine.ts'
 import { parseRecord } from '../../../src/init/plan/admin-folder.ts'
 import { CERTIFICATE_DAYS_MAX, defaultCaFiles } from '../../../src/init/plan/cluster-description.ts'
 import type { CaStep, InitMode } from '../../../src/init/plan/inputs.ts'
-import { type MemberSpec, parseMemberArg } from '../../../src/init/plan/member-spec.ts'
+import { type MemberSpec, parseHost, parseMemberArg } from '../../../src/init/plan/member-spec.ts'
 import { CA_STEP_INSTRUCTIONS } from '../../../src/init/plan/replace-ca.ts'
 import { messageOf } from '../../../src/platform/coded-error.ts'
 import { decodeText } from '../../../src/platform/text-file.ts'
@@ -22,6 +22,7 @@ import { runInit } from './run.ts'
 interface InitFlags {
   readonly dir: string
   readonly days?: number
+  readonly names?: readonly string[]
   readonly add?: boolean
   readonly remove?: string
   readonly renew?: boolean
@@ -58,6 +59,11 @@ export function addInit(program: Command): void {
       'how long new certificates are valid (default: certificate-days in cluster.yaml, or 365)',
       wholeNumber(1, CERTIFICATE_DAYS_MAX),
     )
+    .option(
+      '--names <HOSTS>',
+      "for a new cluster: further names by which clients reach every member, such as a load balancer's, comma-separated",
+      parseNames,
+    )
     .option('--dry-run', 'print the actions, and change nothing')
     .option('--force', 'in an emergency, work from this copy of the admin folder although members have a newer one')
   const modes = [
@@ -79,6 +85,8 @@ export function addInit(program: Command): void {
     if (mode === '--add' && specs.length > 1) command.error('error: add one member at a time')
     if (mode !== undefined && !needsMembers && specs.length > 0) command.error(`error: ${mode} takes no members`)
     const request = { directory: flags.dir, mode: modeOf(specs, flags), days: flags.days, force: flags.force }
+    if (flags.names !== undefined && request.mode.kind !== 'create')
+      command.error(`error: --names is for a new cluster. Edit "names" in ${ADMIN_FOLDER}/cluster.yaml instead`)
     const isDryRun = flags.dryRun === true
     await runCommand(async () => {
       if (request.mode.kind === 'create') return runInit(request, undefined, isDryRun)
@@ -90,15 +98,23 @@ export function addInit(program: Command): void {
 }
 
 function parseMember(text: string, earlier: readonly MemberSpec[] | undefined): readonly MemberSpec[] {
+  return asArgument(() => parseMemberArg(text, earlier))
+}
+
+function parseNames(text: string, earlier: readonly string[] = []): readonly string[] {
+  return asArgument(() => [...earlier, ...text.split(',').map((name) => parseHost(name.trim()))])
+}
+
+function asArgument<T>(parse: () => T): T {
   try {
-    return parseMemberArg(text, earlier)
+    return parse()
   } catch (error) {
     throw new InvalidArgumentError(messageOf(error))
   }
 }
 
-function modeOf(specs: readonly MemberSpec[], { add, remove, renew, replaceCa, adopt }: InitFlags): InitMode {
-  if (specs[0] !== undefined) return add === true ? { kind: 'add', spec: specs[0] } : { kind: 'create', specs }
+function modeOf(specs: readonly MemberSpec[], { add, remove, renew, replaceCa, adopt, names }: InitFlags): InitMode {
+  if (specs[0] !== undefined) return add === true ? { kind: 'add', spec: specs[0] } : { kind: 'create', specs, names }
   if (remove !== undefined) return { kind: 'remove', name: remove }
   if (replaceCa !== undefined) return { kind: 'replaceCa', step: replaceCa }
   return { kind: adopt === true ? 'adopt' : renew === true ? 'renew' : 'update' }

@@ -10,6 +10,7 @@ import type { Command } from 'commander'
 import type { AccessChangeJson, AccessJson, TokenJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
+import { LOOPBACK } from '../../../src/client/failover/endpoints.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { formatConnectionFile, readConnectionFile } from '../../../src/client/transport/connection-file.ts'
 import { loadTlsFiles } from '../../../src/client/transport/credentials.ts'
@@ -102,6 +103,14 @@ export function withTokenOptions(command: Command): Command {
     .option('--note <TEXT>', 'a note on its purpose, shown by muster token list')
 }
 
+/** With a connection file, endpoints on the loopback are a tunnel, such as that of ssh or kubectl. No other machine has that. */
+function endpointsForOthers({ endpoints, tls }: ClientOptions): readonly string[] {
+  const file = tls?.connectionFile
+  return file !== undefined && endpoints.every((url) => LOOPBACK.test(url))
+    ? readConnectionFile(file).endpoints
+    : endpoints
+}
+
 export async function addToken(
   client: ClusterClient,
   options: ClientOptions,
@@ -109,7 +118,8 @@ export async function addToken(
   { ttl, note, out }: TokenFlags,
   addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
-  const { endpoints, tls = {} } = options
+  const { tls = {} } = options
+  const endpoints = endpointsForOthers(options)
   // Check the output file first, because a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnectionFile(out)
   if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()

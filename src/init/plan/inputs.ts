@@ -8,7 +8,8 @@ import type { MemberSpec } from './member-spec.ts'
 export type CaStep = 'trust' | 'sign' | 'finish' | 'now'
 
 export type InitMode =
-  | { readonly kind: 'create'; readonly specs: readonly MemberSpec[] }
+  /** `names` are further names in the certificate of every member. */
+  | { readonly kind: 'create'; readonly specs: readonly MemberSpec[]; readonly names?: readonly string[] | undefined }
   | { readonly kind: 'add'; readonly spec: MemberSpec }
   | { readonly kind: 'remove'; readonly name: string }
   | { readonly kind: 'replaceCa'; readonly step: CaStep }

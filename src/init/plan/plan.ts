@@ -8,8 +8,7 @@ import { CA_NAMES, DESCRIPTION_FILE, defaultCaFiles } from './cluster-descriptio
 import { compareWithMembers } from './comparison.ts'
 import { Draft, type Plan } from './draft.ts'
 import { planFolders } from './folders.ts'
-import type { PlanInputs } from './inputs.ts'
-import type { MemberSpec } from './member-spec.ts'
+import type { InitMode, PlanInputs } from './inputs.ts'
 import { planAddition, planRefresh, planRemoval, planUpdate, requireTlsBeforePlainEnds } from './membership.ts'
 import { planCaStep } from './replace-ca.ts'
 
@@ -18,7 +17,7 @@ export function planInit(inputs: PlanInputs): Plan {
   const { mode } = inputs.request
   const draft = new Draft(inputs.files)
   if (mode.kind === 'create' || mode.kind === 'adopt') {
-    const admin = mode.kind === 'create' ? planCreation(inputs, draft, mode.specs) : planAdoption(inputs, draft)
+    const admin = mode.kind === 'create' ? planCreation(inputs, draft, mode) : planAdoption(inputs, draft)
     admin.save()
     const instructions = lacksCaKeys(admin) ? draft.instructions : firstInstructions(admin)
     return { ...draft.toPlan(), instructions: [...instructions, ...adminFolderInstructions(admin)] }
@@ -36,8 +35,9 @@ export function planInit(inputs: PlanInputs): Plan {
   return draft.toPlan()
 }
 
-function planCreation(inputs: PlanInputs, draft: Draft, specs: readonly MemberSpec[]): AdminFolder {
+function planCreation(inputs: PlanInputs, draft: Draft, { specs, names }: InitMode & { kind: 'create' }): AdminFolder {
   const admin = AdminFolder.create(inputs, draft, specs)
+  if (names !== undefined) admin.editDescription(['names'], names)
   writeFreshCas(admin, CA_NAMES, defaultCaFiles)
   admin.finishSetUp()
   planFolders(admin)

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { parseDescription } from '../../../src/init/plan/cluster-description.ts'
-import { initCluster } from '../../support/init-cluster.ts'
+import { initCluster, seatOf } from '../../support/init-cluster.ts'
 import { fileBlocks } from '../../support/page-blocks.ts'
 
 const FILES = 'find muster-cluster -type f ! -name cluster.yaml | sort | xargs cksum'
@@ -31,6 +31,17 @@ test("init applies the manual's cluster.yaml to options, certificates and connec
   describe(/names:.*/s, 'names: [other.example.com]\noptions: { log-formt: json }')
   expect(await refusal(init)).toContain('unrecognized key log-formt')
   expect(await run(FILES)).toBe(before)
+})
+
+test('a cluster from init --names is operated through a tunnel, which no connection file mentions', async () => {
+  const { run, read, refusal, startMembers } = await initCluster([])
+  const { word, port, url } = await seatOf('a')
+  await run(`muster init --names localhost,muster.example.com ${word}`)
+  expect(new X509Certificate(read('muster-cluster/a/server.pem')).subjectAltName).toContain('DNS:muster.example.com')
+  expect(await refusal('muster init --names other.example.com')).toContain('--names is for a new cluster')
+  await startMembers(['a'])
+  await run(`muster --endpoints https://localhost:${port} service add shop --out shop.json`)
+  expect(JSON.parse(read('shop.json')).endpoints).toEqual([url])
 })
 
 test.each([
