@@ -8,12 +8,8 @@ import { ROOT } from '../support/child.ts'
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { readonly version: string }
 
-test("the image's version label and the Kubernetes manifests match the package version", () => {
+test("the image's version label matches the package version", () => {
   expect(lastStage(join(ROOT, 'Dockerfile')).Labels['org.opencontainers.image.version']).toBe(version)
-  for (const name of ['muster.yaml', 'backup.yaml', 'restore.yaml']) {
-    const text = readFileSync(join(ROOT, 'examples/kubernetes', name), 'utf8')
-    expect([...text.matchAll(/^ +image: (.*)$/gm)].map(([, image]) => image)).toEqual([`muster:${version}`])
-  }
 })
 
 test('the parsed Dockerfile has the expected user, entrypoint, volume, ports and health check', () => {

@@ -1,90 +1,63 @@
-/** Validates every field of the manifests with kubectl. This needs no Kubernetes cluster. */
-import { readFileSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
+/** Tests what `examples/kubernetes` sends to Kubernetes. It needs no cluster: `tests/kubernetes/` has the tests that run on one. */
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parse, parseAllDocuments } from 'yaml'
+import { parseAllDocuments } from 'yaml'
 import { ROOT } from '../support/child.ts'
-import { scratchDir, startChild } from '../support/scratch.ts'
+import { initCluster } from '../support/init-cluster.ts'
 
 const FOLDER = join(ROOT, 'examples/kubernetes')
 
-interface Manifest {
-  readonly apiVersion: string
-  readonly kind: string
-  readonly metadata: { readonly name: string }
-  readonly spec: Readonly<Record<string, unknown>>
+/** It reports $RUNNING pods, and prints what it would apply. */
+const KUBECTL = `#!/bin/sh
+case $* in
+  apply*) PATH=\${PATH#*:} exec kubectl kustomize . ;;
+  *'get statefulset'*) echo "$RUNNING" ;;
+esac
+`
+
+async function initExample(count) {
+  const shell = await initCluster([])
+  cpSync(FOLDER, shell.folder, { recursive: true, filter: (path) => !path.endsWith('muster-cluster') })
+  mkdirSync(shell.path('stand-in'))
+  writeFileSync(shell.path('stand-in/kubectl'), KUBECTL, { mode: 0o755 })
+  const members = Array.from({ length: count }, (_, n) => `muster-${n}=muster-${n}.muster-members.blue.svc`)
+  await shell.run(`muster init ${members.join(' ')}`)
+  return { ...shell, apply: 'PATH=$PWD/stand-in:$PATH ./apply' }
 }
 
-function manifests(file: string): readonly Manifest[] {
-  return parseAllDocuments(readFileSync(join(FOLDER, file), 'utf8')).map((document) => document.toJS() as Manifest)
-}
+const parseManifests = (text) => parseAllDocuments(text).map((document) => document.toJS())
 
-async function kubectl(...words: readonly string[]): Promise<unknown> {
-  const child = startChild('kubectl', words, { cwd: FOLDER })
-  const { code } = await child.exited
-  expect(code, child.stderr).toBe(0)
-  return JSON.parse(child.stdout)
-}
-
-/** Reads it into Kubernetes' own types, where fields that do not exist get lost, and writes it again. */
-async function asKubernetesHasIt(manifest: Manifest): Promise<unknown> {
-  const file = join(await scratchDir(), 'manifest.json')
-  await writeFile(file, JSON.stringify(manifest))
-  // Something has to change, or nothing is written.
-  const [what, value] = manifest.kind === 'Service' ? ['selector', 'app=muster'] : ['serviceaccount', 'any']
-  return kubectl('set', what, value, '--local', '--filename', file, '--output', 'json')
-}
-
-test('kubectl recognizes every field in the manifests', async () => {
-  for (const manifest of [...manifests('muster.yaml'), ...manifests('backup.yaml')]) {
-    if (manifest.kind === 'StatefulSet' || manifest.kind === 'Service') {
-      expect(await asKubernetesHasIt(manifest)).toMatchObject(manifest)
-    }
-    if (manifest.kind === 'CronJob') {
-      // Older ones know this kind under another version, and jobs just the same.
-      const { spec } = manifest.spec['jobTemplate'] as { readonly spec: Manifest['spec'] }
-      const job = { apiVersion: 'batch/v1', kind: 'Job', metadata: manifest.metadata, spec }
-      expect(await asKubernetesHasIt(job)).toMatchObject(job)
-    }
-  }
+test.each([
+  [3, 2],
+  [4, 3],
+  [5, 3],
+])('for %i members, apply makes as many pods and Secrets, and a budget of %i', async (count, majority) => {
+  const { run, apply, read } = await initExample(count)
+  const manifests = parseManifests(await run(apply))
+  const ofKind = (kind) => manifests.filter((one) => one.kind === kind)
+  expect(new Set(manifests.map(({ metadata }) => metadata.namespace))).toEqual(new Set(['blue']))
+  expect(ofKind('StatefulSet')[0].spec.replicas).toBe(count)
+  expect(ofKind('PodDisruptionBudget')[0].spec.minAvailable).toBe(majority)
+  expect(ofKind('Secret')).toHaveLength(count)
+  for (const { metadata, data } of ofKind('Secret'))
+    for (const name of ['musterd.yaml', 'peer.pem'])
+      expect(atob(data[name])).toBe(read(`muster-cluster/${metadata.name}/${name}`))
+  const sent = ofKind('Secret').flatMap(({ data }) => Object.values(data).map(atob))
+  expect(sent).not.toContain(read('muster-cluster/admin/ca-key.pem'))
+  expect(sent.join()).not.toContain(JSON.parse(read('muster-cluster/admin/connection.json')).token)
 })
 
-test('the Services, the PodDisruptionBudget and the member list match the StatefulSet', () => {
-  const all = manifests('muster.yaml')
-  const of = (kind: string): Manifest => all.find((one) => one.kind === kind) as Manifest
-  const { spec } = of('StatefulSet') as unknown as {
-    readonly spec: {
-      readonly replicas: number
-      readonly serviceName: string
-      readonly selector: unknown
-      readonly template: { readonly metadata: { readonly labels: Readonly<Record<string, string>> } }
-    }
-  }
-  const { labels } = spec.template.metadata
-  expect(spec.selector).toEqual({ matchLabels: labels })
-  expect(of('PodDisruptionBudget').spec).toEqual({ maxUnavailable: 1, selector: { matchLabels: labels } })
-  const services = all.filter(({ kind }) => kind === 'Service')
-  for (const service of services) expect(service.spec['selector']).toEqual(labels)
-  expect(services.find(({ metadata }) => metadata.name === spec.serviceName)?.spec['clusterIP']).toBe('None')
-  const members = Array.from(
-    { length: spec.replicas },
-    (_, n) => `muster-${n}=http://muster-${n}.${spec.serviceName}:2380`,
-  )
-  expect(JSON.stringify(spec)).toContain(JSON.stringify(members.join()))
+test('apply refuses to scale down, to leave out a folder, and to add a member that has no mount', async () => {
+  const { apply, refusal } = await initExample(6)
+  expect(await refusal(`RUNNING=7 ${apply}`)).toContain('has 6 members, but 7 pods run')
+  expect(await refusal(apply)).toContain('add a volume and a mount for muster-5')
+  expect(await refusal(`rm -r muster-cluster/muster-1 && ${apply}`)).toContain('has no folder for muster-1')
 })
 
-test('the restore patch is valid, and its init container uses the same environment as the member', async () => {
-  const [set] = manifests('muster.yaml').filter(({ kind }) => kind === 'StatefulSet')
-  const file = join(await scratchDir(), 'set.json')
-  await writeFile(file, JSON.stringify(set))
-  const patch = readFileSync(join(FOLDER, 'restore.yaml'), 'utf8')
-  const words = ['--local', '--filename', file, '--patch', JSON.stringify(parse(patch)), '--output', 'json']
-  const patched = (await kubectl('patch', ...words)) as Manifest
-  expect(await asKubernetesHasIt(patched)).toMatchObject(patched)
-  const { initContainers, containers } = (patched.spec['template'] as { readonly spec: Record<string, unknown> })
-    .spec as unknown as Record<string, readonly { readonly env: readonly { readonly name: string }[] }[]>
-  const [restore, member] = [initContainers?.[0]?.env ?? [], containers?.[0]?.env ?? []]
-  expect(restore.length).toBeGreaterThan(0)
-  expect(member).toEqual(expect.arrayContaining([...restore]))
+test('all containers of the overlay and the sidecars have the image of this version', async () => {
+  const { run, apply } = await initExample(3)
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const text = (await run(apply)) + readFileSync(join(FOLDER, 'apps/front.yaml'), 'utf8')
+  expect(text.match(/(?<=image: ).*muster.*/g)).toEqual(Array(5).fill(`registry.example.com/muster:${version}`))
 })
