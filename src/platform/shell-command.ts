@@ -15,6 +15,8 @@ import { reasonNotToStart, trackIfStuck } from './stuck-commands.ts'
 const OUTPUT_WAIT_MS_MAX = 100
 /** A command that still runs this long after SIGKILL is stuck. */
 const KILL_MS_MAX = 2_000
+const NO_SHELL =
+  'there is no /bin/sh to run the command. Add a shell to the image, or use a reload signal or a check that needs no command'
 
 export interface ShellOptions {
   /** Kills the command and its children. */
@@ -60,7 +62,9 @@ export function runShell(command: string, options: ShellOptions): Promise<{ outc
         output = (output + text).slice(-outputCharsMax)
       })
     }
-    child.once('error', (error) => finish({ kind: 'not started', why: error.message }))
+    child.once('error', ({ code, message }: NodeJS.ErrnoException) =>
+      finish({ kind: 'not started', why: code === 'ENOENT' ? NO_SHELL : message }),
+    )
     child.once('exit', (code, exitSignal) => {
       const outcome: ShellOutcome = { kind: 'exited', code, exitSignal }
       if (!mayStartDaemons) return finish(outcome)

@@ -11,6 +11,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { resolve } from 'node:path'
 import process from 'node:process'
 import { RegisterError } from '../../catalog/errors.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
 
@@ -66,7 +67,8 @@ export class ControlServer {
       await chmod(path, 0o600).catch((error: unknown) => control.close().then(() => Promise.reject(error)))
       return control
     } catch (error) {
-      log.warn({ err: error, path }, 'muster agent cannot reach this agent: it has no socket')
+      const advice = 'Set MUSTER_RUNTIME_DIR to a folder that only this user can write to'
+      log.warn({ reason: messageOf(error), path }, `muster agent cannot reach this agent: it has no socket. ${advice}`)
       return undefined
     }
   }
