@@ -5,7 +5,7 @@
 # The npmrc finds the CA certificates at /run/secrets/ca.
 
 FROM node:26-bookworm-slim AS build
-# For /opt/muster, the folder that runs in any image: docs/own-image.md.
+# For /opt/muster, the folder that runs in any image (docs/own-image.md). So the build needs Debian's packages as well as npm's.
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc patchelf && rm -rf /var/lib/apt/lists
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./

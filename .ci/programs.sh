@@ -2,7 +2,7 @@
 # The programs of others that tests need.
 
 install_packages() {
-  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc gcc-aarch64-linux-gnu git gunicorn haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales musl-tools nginx-light openssl patchelf patroni postgresql procps prometheus python3-consul2 python3-etcd systemd systemd-container unbound wget wrk zsh' policy=
+  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc gcc-aarch64-linux-gnu git gunicorn haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales musl-tools nginx-light openssl patchelf patroni postgresql procps prometheus python3-consul2 python3-etcd qemu-user systemd systemd-container unbound wget wrk zsh' policy=
   # A machine with Google's tools has it from there, and the two packages do not go together.
   command -v kubectl >/dev/null || wanted="$wanted kubernetes-client"
   # Their services are not wanted, only their programs.
@@ -20,7 +20,7 @@ install_packages() {
 # The examples need Go 1.27, Java 25 and Maven 3.10. Debian's are too old, so the machine must bring them, ahead of Debian's on the PATH.
 programs_present() {
   local program missing=
-  for program in aarch64-linux-gnu-gcc caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git go gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 musl-gcc mvn nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wget wrk zsh; do
+  for program in aarch64-linux-gnu-gcc caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish gcc git go gunicorn haproxy ip java javac keytool kubectl ldns-keygen mkfs.ext4 musl-gcc mvn nginx openssl patchelf patroni perl prometheus promtool psql python3 qemu-aarch64 setpriv su systemd-analyze systemd-nspawn systemd-socket-activate unbound wget wrk zsh; do
     command -v $program >/dev/null || missing="$missing $program"
   done
   mvn --version | grep -E 'Java version: (2[5-9]|[3-9][0-9])' >/dev/null || missing="$missing java-25"

@@ -9,9 +9,10 @@
 
 // The beginnings of names. Not all of NODE_: manifests pass NODE_NAME and NODE_IP, and NODE_EXTRA_CA_CERTS is the container's trust.
 static const char *const HIDDEN[] = {
-    "LD_",           "GLIBC_TUNABLES=", "OPENSSL_",         "UV_",           "NODE_OPTIONS=", "NODE_CHANNEL_",
-    "NODE_COMPILE_", "NODE_DEBUG",      "NODE_ICU_DATA=",   "NODE_PATH=",    "NODE_PENDING_", "NODE_PRESERVE_",
-    "NODE_REDIRECT_", "NODE_TLS_",      "NODE_UNIQUE_ID=",  "NODE_USE_",     "NODE_V8_",      0,
+    "LD_", "GLIBC_TUNABLES=", "OPENSSL_", "UV_",
+    "NODE_OPTIONS=", "NODE_PATH=", "NODE_ICU_DATA=", "NODE_UNIQUE_ID=", "NODE_DEBUG", "NODE_CHANNEL_", "NODE_COMPILE_",
+    "NODE_PENDING_", "NODE_PRESERVE_", "NODE_REDIRECT_", "NODE_TLS_", "NODE_USE_", "NODE_V8_",
+    0,
 };
 
 // The kernel leaves the count of arguments, the arguments and the environment on the stack.

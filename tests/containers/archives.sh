@@ -27,7 +27,7 @@ files_in() {
   $docker rm --volumes "$id" >/dev/null
 }
 
-# It cannot run here, so its programs are read: each is for that kind of machine, and all libraries that they ask for are there.
+# Docker cannot run it here, so its programs are read: each is for that kind of machine, and all libraries that they ask for are there.
 archive_for_arm_is_whole() {
   local root=$work/arm64 layer file library readelf
   readelf=$(command -v readelf || command -v x86_64-linux-gnu-readelf || command -v aarch64-linux-gnu-readelf) || return 1
@@ -40,9 +40,19 @@ archive_for_arm_is_whole() {
     "$readelf" --file-header "$file" 2>/dev/null | grep --quiet 'Class: *ELF' || continue
     "$readelf" --file-header "$file" | grep --quiet AArch64 || { echo "$file is for another machine"; return 1; }
     programs=$((programs + 1))
+    # readelf cannot find the names of its libraries, which patchelf has moved. The next check runs it.
+    [ "$file" != "$root/opt/muster/libexec/node" ] || continue
     for library in $("$readelf" --dynamic "$file" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
       [ -e "$root/usr/lib/aarch64-linux-gnu/$library" ] || { echo "$file asks for $library"; return 1; }
     done
   done < <(find "$root" -type f \( -perm -100 -o -name '*.node' \))
   echo "$programs programs" && [ $programs -gt 20 ] && [ "$(readlink "$root/usr/lib/ld-linux-aarch64.so.1")" = aarch64-linux-gnu/ld-linux-aarch64.so.1 ]
+}
+
+# In an emulator, on a root that has only this folder. The script loads the native part of the storage engine.
+folder_for_arm_runs() {
+  local root=$work/arm64-folder
+  mkdir "$root" && mv "$work/arm64/opt" "$root/" &&
+    qemu-aarch64 -L "$root" "$root/opt/muster/libexec/node" --require "$root/opt/muster/app/node_modules/level" \
+      "$root/opt/muster/app/dist/bin/muster.js" --version
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The image and a network of three, for real: builds the image with a Docker daemon of its own, runs it as compose.yaml says, and
-# pulls plugs. Needs root, dockerd, docker-compose, debootstrap, Chromium and curl; leaves nothing behind.
+# pulls plugs. Needs root, dockerd, docker-compose, debootstrap, musl-gcc, Chromium and curl; leaves nothing behind.
 #
 # Ends with the line `N passed, N failed`, and status 1 when something failed.
 set -uo pipefail
@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 
 image_is_lean() {
   $docker run --rm --entrypoint sh muster -c '
-    test "$(id -u)" = 1000 && test ! -e node_modules/fastify && test ! -e /root && test -s /usr/share/doc/musterd/sbom.cdx.json &&
+    test "$(id -u)" = 1000 && test -e node_modules/level && test ! -e node_modules/fastify && test ! -e /root && test -s /usr/share/doc/musterd/sbom.cdx.json &&
     test -x /usr/local/bin/musterd && musterd --version' &&
     [ "$($docker image inspect --format '{{.Size}}' muster)" -lt 135000000 ]
 }
@@ -233,6 +233,8 @@ third_stops_in_order() { stops_in_order "$(id_of m3)"; }
 . tests/containers/archives.sh
 # shellcheck source=tests/containers/pages.sh
 . tests/containers/pages.sh
+# shellcheck source=tests/containers/own-image.sh
+. tests/containers/own-image.sh
 
 check 'a Docker daemon of our own starts' start_builder
 [ "$failed" = 0 ] || exit 1
@@ -247,7 +249,9 @@ check_in_soak 'npm run image makes images for both kinds of machine' archives_ar
 check_in_soak 'it makes the same bytes again' archive_is_the_same_again
 check_in_soak 'its image is the one that the Dockerfile makes' archive_is_what_the_dockerfile_makes
 check_in_soak 'the one for arm64 has every library that its programs ask for' archive_for_arm_is_whole
+check_in_soak 'its /opt/muster runs by itself' folder_for_arm_runs
 check 'one member with defaults becomes healthy on a read-only root, serves, and stops in order' single_serves
+own_image_checks
 check 'a registrator announces containers that come, by their health, and removes those that go' registrator_follows
 check 'the benchmark sees a container that keeps none of its points' benchmark_sees
 check "the README's docker compose line gives three healthy members" three_start
