@@ -206,7 +206,9 @@ export class EtcdctlCluster {
           for (const url of untried) if (!this.#givenEndpoints.includes(url)) untried.delete(url)
           this.#selector = new EndpointSelector(this.#givenEndpoints)
         }
-        if (request.method !== 'GET') refusal ??= definiteFailureOf(error)
+        const failure = request.method === 'GET' ? undefined : definiteFailureOf(error)
+        // The cluster's own answer, for which `--wait` waits, counts for more than that of a member which is starting.
+        refusal = failure instanceof NotReadyError ? failure : (refusal ?? failure)
         failures.push(etcdctlMessage(error, endpoint))
         const advice = this.#tlsHint(error, endpoint)
         if (advice !== undefined) hints.add(hintLine(advice))

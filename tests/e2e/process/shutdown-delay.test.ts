@@ -24,22 +24,25 @@ async function startServers(delayed, delay) {
   return { member, proxy }[delayed]
 }
 
-test.each(['member', 'proxy'])('a stopping %s answers on its idle connections, and says that it closes them', async (kind) => {
-  const server = await startServers(kind, '5m')
-  // The first path takes a member's fast path, and the second does not.
-  const callers = [`${server.url}/v2/keys/k?value=v`, `${server.url}/v2/members`].map((url, at) => {
-    const agent = new Agent({ keepAlive: true })
-    onTestFinished(() => agent.destroy())
-    return () => send(agent, url, at === 0 ? 'PUT' : 'GET')
-  })
-  for (const call of callers) expect((await call()).connection).not.toBe('close')
-  server.child.kill('SIGTERM')
-  await server.child.untilOutput(/stopping/)
-  for (const call of callers) {
-    expect(await call()).toMatchObject({ status: 200, isReused: true, connection: 'close' })
-    expect(await call()).toMatchObject({ status: 200, isReused: false, connection: 'close' })
-  }
-})
+test.each(['member', 'proxy'])(
+  'a stopping %s answers on its idle connections, and says that it closes them',
+  async (kind) => {
+    const server = await startServers(kind, '5m')
+    // The first path takes a member's fast path, and the second does not.
+    const callers = [`${server.url}/v2/keys/k?value=v`, `${server.url}/v2/members`].map((url, at) => {
+      const agent = new Agent({ keepAlive: true })
+      onTestFinished(() => agent.destroy())
+      return () => send(agent, url, at === 0 ? 'PUT' : 'GET')
+    })
+    for (const call of callers) expect((await call()).connection).not.toBe('close')
+    server.child.kill('SIGTERM')
+    await server.child.untilOutput(/stopping/)
+    for (const call of callers) {
+      expect(await call()).toMatchObject({ status: 200, isReused: true, connection: 'close' })
+      expect(await call()).toMatchObject({ status: 200, isReused: false, connection: 'close' })
+    }
+  },
+)
 
 test('a member fails /health during the delay, and then exits with status 0', async () => {
   const waiting = await startServers('member', '5m')

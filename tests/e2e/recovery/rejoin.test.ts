@@ -47,7 +47,9 @@ test('two wiped members with rejoin found no cluster, and join the one that the 
   const alone = again(a, { args: ['--force-new-cluster'] })
   await alone.start()
   for (const member of [b, c]) {
-    await muster(alone, 'member', 'add', '--wait', '1m', member.name, peerUrl(member))
+    // The waiting member may be asked first, and the cluster refuses the second addition for some seconds.
+    const endpoints = ['--endpoints', `${member.url},${alone.url}`, '--no-sync']
+    await muster(alone, ...endpoints, 'member', 'add', '--wait', '1m', member.name, peerUrl(member))
     await member.untilReady()
     expect(await has(member, '/only-copy')).toBe(true)
   }
