@@ -44,7 +44,7 @@ step 'two empty members found no cluster, and the survivor continues' without_lo
 step 'a backup is saved' save_backup
 step 'three empty members found no cluster, and a backup is restored' without_losses all_volumes_are_lost
 step 'a restore from a damaged file deletes nothing' without_failures bad_snapshot_deletes_nothing
-step 'the applications are listed after the restore' until_true front_calls_web
+step 'the applications follow the restored cluster' while_called colour_reaches_web green
 step 'the CAs are replaced' cas_are_replaced
 
 step 'the base starts by itself' trial_starts

@@ -97,13 +97,14 @@ while_called() {
 web_has_colour() {
   local pod
   for pod in $(kubectl --namespace shop get pods --selector app=web --output name); do
-    kubectl --namespace shop exec "$pod" -- sh -c 'grep --quiet --null-data --line-regexp COLOUR=blue /proc/[0-9]*/environ' || return 1
+    kubectl --namespace shop exec "$pod" -- sh -c "grep --quiet --null-data --line-regexp COLOUR=$1 /proc/[0-9]*/environ" || return 1
   done
 }
+colour_reaches_web() { admin set /config/web/colour "$1" && until_true web_has_colour "$1"; }
 
 applications_change() {
   local pods
-  pods=$(pod_ids --namespace shop --selector app=web) && admin set /config/web/colour blue && until_true web_has_colour &&
+  pods=$(pod_ids --namespace shop --selector app=web) && colour_reaches_web blue &&
     [ "$(pod_ids --namespace shop --selector app=web)" = "$pods" ] &&
     kubectl --namespace shop rollout restart deployment && kubectl --namespace shop rollout status deployment --timeout 3m &&
     until_true has_pods 5 --namespace shop
@@ -138,14 +139,14 @@ lose_volumes() {
 }
 
 one_volume_is_lost() {
-  lose_volumes muster-1 && until_true log_has muster-1 'has rejoined the cluster' && until_true are_ready muster-{0..2} &&
+  lose_volumes muster-1 && until_true log_has muster-1 'asks to rejoin the cluster' && until_true are_ready muster-{0..2} &&
     until_true has_voters 3
 }
 
 # muster-2 stops first, so every later write needs muster-0. That survivor is then away while the two empty members meet.
 empty_members_wait() {
   kubectl delete --wait=false persistentvolumeclaim/data-muster-{1,2} &&
-    scale_to 2 && until_true nothing_is_lost && scale_to 1 &&
+    scale_to 2 && until_true nothing_is_lost && scale_to 1 && scale_to 0 &&
     kubectl patch statefulset muster --patch '{ "spec": { "replicas": 2, "ordinals": { "start": 1 } } }' &&
     until_true log_has muster-1 "$1" && until_true log_has muster-2 "$1" && until_true has_pods 2 --selector app=muster && are_ready &&
     kubectl patch statefulset muster --patch '{ "spec": { "replicas": 3, "ordinals": null } }' &&

@@ -121,8 +121,17 @@ describe('precedence', () => {
   })
 
   test("ignores the variables that Kubernetes sets for a Service, but not a user's own MUSTER_PORT", () => {
-    const suffixes = ['SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_CLIENT', 'PORT', 'PORT_2379_TCP', 'PORT_2379_TCP_ADDR']
-    const links = ['MUSTER', 'ETCD_CLIENT'].flatMap((service) => suffixes.map((suffix) => [`${service}_${suffix}`, '1']))
+    const suffixes = [
+      'SERVICE_HOST',
+      'SERVICE_PORT',
+      'SERVICE_PORT_CLIENT',
+      'PORT',
+      'PORT_2379_TCP',
+      'PORT_2379_TCP_ADDR',
+    ]
+    const links = ['MUSTER', 'ETCD_CLIENT'].flatMap((service) =>
+      suffixes.map((suffix) => [`${service}_${suffix}`, '1']),
+    )
     expect(load([], Object.fromEntries(links)).warnings).toEqual([])
     expect(load([], { MUSTER_PORT: '4001' }).warnings).toEqual(['unrecognized environment variable MUSTER_PORT'])
   })
