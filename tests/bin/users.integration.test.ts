@@ -1,10 +1,13 @@
 /** Tests that the user, role, service and auth commands never grant more access than was requested. */
 import { spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { membersWithOpenPeerPort } from '../../src/auth/procedures.ts'
 import { startServer } from '../../src/entry/server.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER, MUSTERD, quoted } from '../support/commands.ts'
+import { eventually } from '../support/eventually.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
 const hasNamespaces = spawnSync('unshare', ['-rn', 'ip', 'link', 'set', 'lo', 'up']).status === 0
@@ -14,8 +17,8 @@ async function start() {
   onTestFinished(() => server.stop())
   const { url } = server
   return {
-    muster: async (line) => {
-      const words = ['--endpoints', url, '--timeout=30s', '--total-timeout=60s', ...line.split(' ')]
+    muster: async (line, ...more) => {
+      const words = ['--endpoints', url, '--timeout=30s', '--total-timeout=60s', ...line.split(' '), ...more]
       const child = startChild(NODE, [MUSTER, ...words]).mayFail()
       return `${(await child.exited).code} ${child.stdout}${child.stderr}`
     },
@@ -130,6 +133,27 @@ test('service add gives another token to a role that cannot read profiles, but n
   expect(await muster('role get service:shop')).not.toContain('shop,*')
   await muster('role revoke service:shop --read --path /config/shop/*')
   expect(await muster('service add shop')).toMatch(/^1 .*exists without read \/config\/shop\/\*/)
+})
+
+test('--if-missing keeps the token in a file, unless it is revoked, expired or of another user', async () => {
+  const { muster } = await start()
+  const file = join(await scratchDir(), 'connection.json')
+  const read = () => JSON.parse(readFileSync(file, 'utf8'))
+  const add = (line) => muster(`${line} --if-missing --out`, file)
+  const [, id] = /^0 .*the token (\w+) of shop is in/.exec(await add('service add shop'))
+  const first = read()
+  writeFileSync(file, JSON.stringify({ ...first, endpoints: ['http://former.invalid'] }))
+  expect(await add('service add shop')).toMatch(new RegExp(`^0 .*the token ${id} of shop stays in`))
+  expect(read()).toEqual(first)
+  expect(await muster('service list --json')).toContain('"tokens":1')
+
+  await muster(`token revoke ${id}`)
+  expect(await add('service add shop')).toMatch(/^0 .*of shop is in/)
+  expect(read().token).not.toBe(first.token)
+  expect(await add('token add ann --role muster:discovery --ttl 1s')).toMatch(/^0 .*of ann, valid until .* is in/)
+  await eventually('the expiry', async () => (await muster('token list ann')).includes('expired'))
+  expect(await add('token add ann')).toMatch(/^0 .*of ann is in/)
+  expect(await muster('token add ann --if-missing')).toMatch(/^2 .*--if-missing needs --out/)
 })
 
 test('rejects nested service names, and a token for a user with more roles than --role lists', async () => {

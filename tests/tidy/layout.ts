@@ -295,6 +295,11 @@ export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
   },
   {
     from: 'bin/',
+    to: 'src/auth/token-text.ts',
+    reason: 'the tool finds a saved token in the list by its id, which it derives as a member does',
+  },
+  {
+    from: 'bin/',
     to: 'src/server/recovery/restored-access.ts',
     reason: 'a restore secures the data by the rule that a starting member follows',
   },

@@ -8,6 +8,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { AccessChangeJson, AccessJson, TokenJson } from '../../../src/api.ts'
+import { hashToken, tokenIdOf } from '../../../src/auth/token-text.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { LOOPBACK } from '../../../src/client/failover/endpoints.ts'
@@ -30,8 +31,12 @@ export interface TokenFlags {
   readonly note?: string
   /** The path of a connection file to write the token to, instead of printing it. */
   readonly out?: string
+  /** Keep the token in `out` if it is still valid. */
+  readonly ifMissing?: boolean
   readonly role?: readonly string[]
 }
+
+type KnownToken = TokenJson & { readonly token: string }
 
 /** With `at least`, an existing user may have additional roles. */
 type RoleMatch = 'exactly' | 'at least'
@@ -95,12 +100,17 @@ export function addTokenCommands(program: Command): void {
 export function withTokenOptions(command: Command): Command {
   return command
     .option('--out <FILE>', 'write a connection file with the token, instead of printing it')
+    .option('--if-missing', 'with --out: keep the token in FILE if it is still valid for this user')
     .option(
       '--ttl <DURATION>',
       'how long the token is valid, such as 30d (default: until it is revoked)',
       wholeSeconds(1, TTL_SECONDS_MAX),
     )
     .option('--note <TEXT>', 'a note on its purpose, shown by muster token list')
+    .hook('preAction', () => {
+      const { ifMissing, out } = command.opts<TokenFlags>()
+      if (ifMissing === true && out === undefined) command.error('error: --if-missing needs --out FILE')
+    })
 }
 
 /** With a connection file, endpoints on the loopback are a tunnel, such as that of ssh or kubectl. No other machine has that. */
@@ -115,30 +125,39 @@ export async function addToken(
   client: ClusterClient,
   options: ClientOptions,
   user: string,
-  { ttl, note, out }: TokenFlags,
+  { ttl, note, out, ifMissing }: TokenFlags,
   addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
   const { tls = {} } = options
   const endpoints = endpointsForOthers(options)
   // Check the output file first, because a token that cannot be saved is lost.
-  if (out !== undefined && existsSync(out)) readConnectionFile(out)
+  const saved = out !== undefined && existsSync(out) ? readConnectionFile(out).token : undefined
   if (out !== undefined) await (await DraftFile.open(out))[Symbol.asyncDispose]()
   await addUser?.()
-  const { token, id, expiration } = await requestJson<TokenJson & { token: string }>(client, 'POST', 'tokens', {
-    user,
-    ttl,
-    note,
-  })
+  const kept = ifMissing === true && saved !== undefined ? await findValidToken(client, user, saved) : undefined
+  const { token, id, expiration } =
+    kept ?? (await requestJson<KnownToken>(client, 'POST', 'tokens', { user, ttl, note }))
+  // The file of a kept token is written too, since the endpoints or the CA may have changed.
   if (out === undefined) printLines([token])
   else await replaceFile(out, formatConnectionFile({ endpoints, ca: loadTlsFiles(tls).ca, token }))
   const validity = expiration === undefined ? '' : `, valid until ${formatTime(expiration)},`
-  printNotice(`the token ${id} of ${user}${validity} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
+  const place = out === undefined ? 'is shown only this once' : `${kept === undefined ? 'is' : 'stays'} in ${out}`
+  printNotice(`the token ${id} of ${user}${validity} ${place}`)
   if (user === 'root' && out !== undefined)
     await (await import('../init/run.ts')).propagateRootToken(out, { client, options })
   const { text } = await client.request('GET', '/v2/auth/enable')
   if (text.includes('false'))
     printNotice('authentication is disabled, so everybody may do everything: see muster auth enable')
   return EXIT.done
+}
+
+async function findValidToken(client: ClusterClient, user: string, token: string): Promise<KnownToken | undefined> {
+  const found = (await fetchTokens(client, user)).find(({ id }) => id === tokenIdOf(hashToken(token)))
+  return found === undefined || hasExpired(found.expiration) ? undefined : { ...found, token }
+}
+
+function hasExpired(expiration: string | undefined): boolean {
+  return expiration !== undefined && Date.parse(expiration) <= Date.now()
 }
 
 /**
@@ -199,13 +218,17 @@ function describeMismatch(
   return undefined
 }
 
-async function listTokens(client: ClusterClient, user: string | undefined, isJson = false): Promise<number> {
+async function fetchTokens(client: ClusterClient, user: string | undefined): Promise<readonly TokenJson[]> {
   const query = user === undefined ? '' : `?${new URLSearchParams({ user })}`
-  const { tokens } = await requestJson<{ tokens: readonly TokenJson[] }>(client, 'GET', `tokens${query}`)
+  return (await requestJson<{ tokens: readonly TokenJson[] }>(client, 'GET', `tokens${query}`)).tokens
+}
+
+async function listTokens(client: ClusterClient, user: string | undefined, isJson = false): Promise<number> {
+  const tokens = await fetchTokens(client, user)
   if (isJson) printLines(tokens.map((token) => JSON.stringify(token)))
   else {
     const formatExpiry = (time?: string): string =>
-      time === undefined ? 'never' : Date.parse(time) <= Date.now() ? 'expired' : formatTime(time)
+      time === undefined ? 'never' : hasExpired(time) ? 'expired' : formatTime(time)
     const rows = tokens.map(({ id, user, created, expiration, note = '' }) => [
       id,
       user,
