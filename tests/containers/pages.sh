@@ -5,10 +5,12 @@
 mkdir "$work/bin"
 cat >"$work/bin/docker" <<SHIM
 #!/bin/sh
+# With the network of build_image, so that the step that needs the registry's secrets comes from the cache.
+[ "\$1" != build ] || { shift; set -- build --network host "\$@"; }
 [ "\$1" = compose ] || exec $docker "\$@"
 shift
 # Nobody sits at a terminal here.
-[ "\$1" != run ] || { shift; set -- run -T "\$@"; }
+[ "\$1" != run ] || [ "\$3" = -T ] || { shift; set -- run -T "\$@"; }
 exec docker-compose "\$@"
 SHIM
 printf '#!/bin/bash\nexec %q %q "$@"\n' "$PWD/node_modules/.bin/node" "$PWD/dist/bin/muster.js" >"$work/bin/muster"
