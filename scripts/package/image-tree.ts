@@ -78,7 +78,8 @@ function addSystem({ arch, debian, osRelease, node }: ImageSources, root: string
   write('etc/group', `root:x:0:\nnode:x:${LAYERS.user}:\n`)
   write('etc/nsswitch.conf', 'passwd: files\ngroup: files\nhosts: files dns\n')
   symlinkSync('../usr/lib/os-release', join(root, 'etc/os-release'))
-  for (const name of ['tmp', 'home/node']) mkdirSync(join(root, name), { recursive: true })
+  // Node.js warns if the folder of the system's CAs is missing.
+  for (const name of ['tmp', 'home/node', 'etc/ssl/certs']) mkdirSync(join(root, name), { recursive: true })
   makeReadableForAll(root)
   chmodSync(join(root, 'tmp'), 0o1777)
 }

@@ -209,24 +209,6 @@ monitoring_is_in_bounds() {
     docker-compose --project-name mustermonitoring --file $file down --volumes
 }
 
-secure() { docker-compose --project-name mustersecure --file "$work/secure/compose.yaml" "$@"; }
-secure_is_healthy() { is_healthy "$(secure ps --quiet "$1")"; }
-
-# As the table in docs/production.md says.
-init_serves() {
-  local name status=1 folder=$work/secure
-  mkdir "$folder" && node_modules/.bin/node dist/bin/muster.js init --dir "$folder" a=a b=b c=c && chown -R 1000 "$folder" || return 1
-  echo services: >"$folder/compose.yaml"
-  for name in a b c; do
-    echo "  $name: { image: muster, read_only: true, environment: [MUSTER_CONFIG_FILE=/etc/musterd], volumes: ['./$name:/etc/musterd:ro'] }"
-  done >>"$folder/compose.yaml"
-  if secure up --detach && until_true secure_is_healthy a && until_true secure_is_healthy b && until_true secure_is_healthy c &&
-    until_true $docker run --rm --network mustersecure_default --no-healthcheck --volume "$folder/admin:/admin:ro" \
-      --entrypoint muster muster --connection /admin/connection.json status; then status=0; else secure logs --tail 30; fi
-  secure down --volumes --timeout 5
-  return $status
-}
-
 third_stops_in_order() { stops_in_order "$(id_of m3)"; }
 
 # shellcheck source=tests/containers/archives.sh
@@ -235,11 +217,16 @@ third_stops_in_order() { stops_in_order "$(id_of m3)"; }
 . tests/containers/pages.sh
 # shellcheck source=tests/containers/own-image.sh
 . tests/containers/own-image.sh
+# shellcheck source=tests/containers/service-images.sh
+. tests/containers/service-images.sh
+# shellcheck source=tests/containers/secure-compose.sh
+. tests/containers/secure-compose.sh
 
 check 'a Docker daemon of our own starts' start_builder
 [ "$failed" = 0 ] || exit 1
 check 'a base image is made' make_base
 check 'the image builds' build_image
+check 'stand-ins for the images of Python and Traefik are made' make_service_bases
 check 'the daemon moves into a network namespace of its own' isolate_docker
 [ "$failed" = 0 ] || exit 1
 check 'the image holds what runs and nothing else, and runs as a plain user' image_is_lean
@@ -272,6 +259,6 @@ check 'it comes back into new volumes as docs/backup.md says' backup_is_restored
 check 'dig finds its services at every member' services_have_names
 check 'all of that keeps the benchmark' benchmark_holds 4
 compose --profile backup down --volumes --timeout 5 >/dev/null 2>&1
-check 'the folders of muster init give three healthy members in Compose' init_serves
+secure_compose_checks
 check 'the example for Compose: an ambassador in front of containers that come and go, with a member less' example_serves
 check 'the example for monitoring keeps the benchmark, too' monitoring_is_in_bounds

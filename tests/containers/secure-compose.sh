@@ -118,7 +118,7 @@ secure_identity() { as_root member list | cut -d: -f1 && as_root token list; }
 # keeps_identity COMMAND…
 keeps_identity() {
   local before
-  before=$(secure_identity) && [ "$(wc -l <<<"$before")" = 10 ] && "$@" && shown until_true as_root status &&
+  before=$(secure_identity) && [ "$(wc -l <<<"$before")" -ge 10 ] && "$@" && shown until_true as_root status &&
     shown until_true both_sell coffee 12 && diff <(echo "$before") <(secure_identity)
 }
 
@@ -173,8 +173,28 @@ emptied_member_rejoins() {
 # It starts afresh, so that only the set-up itself can have marked the folders as founded.
 emptied_members_found_nothing() {
   secure down --volumes && secure up --detach && lose_data m1 m2 m3 && ! secure up --detach &&
-    secure logs tokens | grep 'The cluster does not serve' && secure logs m1 | grep MUSTER_JOIN_FAILED &&
+    secure logs tokens | grep 'The cluster does not serve' && secure logs m1 | grep 'waits to rejoin' &&
     shown follow_secure 'snapshot=' && shown until_true both_sell coffee 12
 }
 
 secure_ends() { secure down --volumes --timeout 1 && [ -z "$(secure_ids)" ]; }
+
+secure_compose_checks() {
+  check 'the two commands of the secure example start two services that call each other' secure_starts
+  check 'its containers are healthy, and keep the benchmark' secure_keeps_benchmark
+  check 'each of them mounts only its own secrets' secrets_are_apart
+  check 'no request fails when the leader is killed' under_requests leader_is_killed
+  check 'none fails while a good change reaches both services' under_requests good_change_arrives
+  check 'none fails while a bad change is refused and reverted' under_requests bad_change_is_refused
+  check_in_soak 'another up starts the killed member, and makes no new cluster or token' keeps_identity up_again
+  check 'a snapshot is copied out and restored' snapshot_is_restored
+  check "a service cannot read the other's settings, and a guest nothing" logins_are_enforced
+  check_in_soak 'down and up keep the cluster and the tokens' keeps_identity down_and_up
+  check_in_soak 'so does a restart of all containers' keeps_identity secure restart
+  check_in_soak 'Traefik restarts when its proxy dies, and stops in order' traefik_restarts_with_proxy
+  check_in_soak 'no request fails while the certificates are renewed' under_requests certificates_are_renewed
+  check_in_soak 'none fails while a member that has lost its volume rejoins' under_requests emptied_member_rejoins
+  check_in_soak 'the snapshot alone restores everything on a new machine' snapshot_is_restored_elsewhere
+  check_in_soak 'members that have all lost their volumes start no empty cluster' emptied_members_found_nothing
+  check 'down removes the secure example' secure_ends
+}

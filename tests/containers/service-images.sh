@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The images of examples/compose-secure, and stand-ins for those that they are built on. It needs docker.sh, and the image `muster`.
+# Stand-ins for the images that examples/compose-secure builds on. It needs docker.sh.
 #
 # The stand-ins have the names that the Dockerfiles ask for, so that no image has to be fetched. Building on them needs no network.
 
@@ -39,8 +39,3 @@ make_traefik_base() {
 }
 
 make_service_bases() { make_python_base && make_traefik_base; }
-
-# Makes the images `shop` and `billing`, for tests that run them without Compose.
-build_service_images() {
-  $docker build --network none --tag shop $secure_example/shop && $docker build --network none --tag billing $secure_example/billing
-}

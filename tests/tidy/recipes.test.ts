@@ -14,6 +14,7 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
   'docs/tls.md': ['key=', 'curl --cacert'],
   'docs/upgrade.md': [],
   'docs/users.md': ['export MUSTER_CONNECTION', 'muster user list'],
+  'examples/compose-secure/README.md': [],
   'examples/kubernetes/README.md': [],
 }
 
