@@ -30,7 +30,7 @@ type ExcludedOption =
   | ('name' | 'dataDir' | 'listenClientUrls' | 'listenPeerUrls' | 'initialAdvertisePeerUrls' | 'initialCluster')
   | ('logLevel' | 'logFormat' | 'logOutput')
   | ('proxy' | 'proxyFailureWaitMs' | 'proxyRefreshIntervalMs' | 'proxyDialTimeoutMs')
-  | ('proxyWriteTimeoutMs' | 'proxyReadTimeoutMs' | 'proxyConnection' | 'discoveryFallback')
+  | ('proxyWriteTimeoutMs' | 'proxyReadTimeoutMs' | 'proxyConnection' | 'discoveryFallback' | 'shutdownDelayMs')
 
 /** Any other option of `musterd`, by its documented name in camel case. Durations end in `Ms`. */
 export type ServerOverrides = {
@@ -71,7 +71,13 @@ const EMBEDDED_ONLY_OPTIONS: ReadonlySet<string> = new Set([
 const EXCLUDED_OPTIONS: ReadonlySet<string> = new Set<ExcludedOption>([
   ...(['listenClientUrls', 'listenPeerUrls', 'initialAdvertisePeerUrls', 'logLevel', 'logFormat'] as const),
   ...(['logOutput', 'proxy', 'proxyFailureWaitMs', 'proxyRefreshIntervalMs', 'proxyDialTimeoutMs'] as const),
-  ...(['proxyWriteTimeoutMs', 'proxyReadTimeoutMs', 'proxyConnection', 'discoveryFallback'] as const),
+  ...([
+    'proxyWriteTimeoutMs',
+    'proxyReadTimeoutMs',
+    'proxyConnection',
+    'discoveryFallback',
+    'shutdownDelayMs',
+  ] as const),
 ])
 
 /** The peer port that the options specify, or 0 if none. @throws RangeError if `initialCluster` does not include this member. */

@@ -437,6 +437,7 @@ const KUBERNETES: readonly Deployment[] = [
       },
     },
     outcome: 'serves',
+    warnings: [],
   },
   {
     what: 'the manifest that kubeadm writes',

@@ -14,10 +14,11 @@ import {
   type UnboundDirectory,
 } from '../../replica/admission/enroll.ts'
 import { memberRemovedRejection, ROLLED_BACK_MESSAGE } from '../../replica/admission/rejections.ts'
+import { sameUrls } from '../../replica/admission/types.ts'
 import type { Disk, StoredMemberState } from '../../replica/disk.ts'
 import { type BindingTableData, NO_INCARNATION, singleMemberBindings } from '../../replica/membership/binding-table.ts'
 import { bindingMetadata, saveState } from '../../replica/saving/save-state.ts'
-import { initialMemberId } from '../../replica/start/bootstrap.ts'
+import { type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
 import {
   forcedClusterMetadata,
   isNewClusterForced,
@@ -112,15 +113,17 @@ async function resolveFirstStartFlags(
     (token) => initialMemberId(flags.peerUrls, token),
     { log },
   )
-  // A member that was added later is not in the list, and may still use it to find its cluster.
-  const { initialCluster } = config
-  if (flags.mayRejoin && initialCluster.length > 0 && !initialCluster.some(({ name }) => name === flags.name))
-    return { ...startFlags(config), initialClusterState: 'existing' }
+  const resolved = startFlags(config)
+  // Such a member may still use the list to find its cluster.
+  if (resolved.mayRejoin && isLaterMember(resolved)) return { ...resolved, initialClusterState: 'existing' }
   checkBootstrap(config)
-  return {
-    ...startFlags(config),
-    isDiscovered: originalConfig.discovery !== '' && config.initialClusterState === 'new',
-  }
+  return { ...resolved, isDiscovered: originalConfig.discovery !== '' && config.initialClusterState === 'new' }
+}
+
+/** Whether the initial members are all others. A match of the name or the URLs alone is a mistake in the flags. */
+function isLaterMember({ initialCluster, name, peerUrls }: StartFlags): boolean {
+  const isSelf = (member: InitialMember): boolean => member.name === name || sameUrls(member.peerUrls, peerUrls)
+  return initialCluster.length > 0 && !initialCluster.some(isSelf)
 }
 
 async function bootstrapOrJoin(

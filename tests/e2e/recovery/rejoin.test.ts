@@ -67,6 +67,14 @@ test('with rejoin, a member that is not in --initial-cluster waits until it is a
   expect(await has(b, '/old')).toBe(true)
 })
 
+test('with rejoin, a misspelt name is still an error', async () => {
+  const { members, again } = await planThree({ args: [REJOIN] })
+  const misspelt = again(members[0], { name: 'A' })
+  misspelt.spawn()
+  expect((await misspelt.child.exited).code).toBe(1)
+  expect(misspelt.output).toContain('MUSTER_NAME_NOT_IN_CLUSTER')
+})
+
 test('a surviving member refuses the new cluster that two wiped members bootstrap, and its data can be recovered', async () => {
   const { cluster, members, again, start, put, has } = await planThree({ args: ['--snapshot-count=10'] })
   const [a, b, c] = members

@@ -25,7 +25,7 @@ export const MEMBER_ROWS = optionGroup('Member', {
     placeholder: 'WHAT',
     defaultValue: 'stop',
     choices: ['stop', 'rejoin', 'use'],
-    help: 'What to do when data are damaged or lost at startup. stop: exit, and say what is wrong. rejoin: get everything again from the other members; you may leave this on. use: continue with what can still be read, in a cluster of one. Intact data are never touched.',
+    help: 'What to do when data are damaged or lost at startup. stop: exit, and say what is wrong. rejoin: get everything again from the other members; you may leave this on, and a new cluster then waits for all its initial members. use: continue with what can still be read, in a cluster of one. Intact data are never touched.',
   },
   walDir: {
     flag: 'wal-dir',
