@@ -78,9 +78,9 @@ image_is_accepted() {
   return $status
 }
 
-# SIGTERM ends it with status 0, before Docker kills it.
+# SIGTERM ends it with status 0, before Docker kills it: after the container's own grace period, or 10 s.
 stops_in_order() {
-  $docker stop --time 10 "$1" && [ "$($docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ]
+  $docker stop "$1" && [ "$($docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ]
 }
 
 # As the first process, sleep ignores SIGTERM. So it is still running when its address has to be gone.

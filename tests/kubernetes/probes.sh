@@ -34,6 +34,14 @@ pod_ids() { kubectl get pods "$@" --output 'jsonpath={.items[*].metadata.uid}'; 
 has_pods() { [ "$(pod_ids "${@:2}" | wc -w)" = "$1" ]; }
 scale_to() { kubectl scale statefulset muster --replicas "$1" && until_true has_pods "$1" --selector app=muster; }
 
+show_pods() {
+  local namespace pod
+  kubectl get pods --all-namespaces --no-headers | while read -r namespace pod state; do
+    echo "--- $namespace/$pod $state"
+    kubectl --namespace "$namespace" logs "$pod" --all-containers --ignore-errors --tail 12 | cut -c -250
+  done
+}
+
 # may_evict POD: asks as `kubectl drain` does, without doing it.
 may_evict() {
   kubectl create --raw "/api/v1/namespaces/muster/pods/$1/eviction?dryRun=All" --filename - \
@@ -55,6 +63,7 @@ spec:
       image: $registry/muster:$version
       command: [node, /load/load.mjs, "$1"${2:+, /load/connection.json}]
       readinessProbe: { tcpSocket: { port: 9000 }, periodSeconds: 1 }
+      resources: { requests: { cpu: 50m } }
       volumeMounts: [{ name: load, mountPath: /load }]
   volumes: [{ name: load, secret: { secretName: load } }]
 END

@@ -17,7 +17,7 @@ trap 'stop_kubernetes; finish' EXIT
 step() {
   check "$@"
   [ "$failed" = 0 ] && return
-  [ -z "$node_pid" ] || kubectl get pods --all-namespaces
+  [ -z "$node_pid" ] || show_pods
   exit 1
 }
 

@@ -69,6 +69,7 @@ spec:
     - name: caller
       image: $registry/muster:$version
       command: [muster, --connection, /muster/front.json, ambassador, --http, "front=0.0.0.0:8080"]
+      resources: { requests: { cpu: 50m } }
       volumeMounts: [{ name: muster, mountPath: /muster }]
   volumes: [{ name: muster, secret: { secretName: front-muster } }]
 END

@@ -31,6 +31,9 @@ spec:
             tcpSocket: { port: 9130 }
             periodSeconds: 1
             failureThreshold: 60
+          # Without a request for CPU, a busy node starves the sidecars, and their checks fail.
+          resources: &resources
+            requests: { cpu: 50m, memory: 64Mi }
           securityContext: &restricted
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -58,12 +61,14 @@ spec:
           # It goes on serving until its callers have noticed that it is no longer listed.
           lifecycle:
             preStop: { sleep: { seconds: 5 } }
+          resources: *resources
           securityContext: *restricted
         # Not a native sidecar: it has to deregister before the application stops.
         - name: register
           image: registry.example.com/muster:1.3.0
           command: [muster, register, front, --port, "8080", --check, /health, --check-interval, 1s]
           env: *connection
+          resources: *resources
           securityContext: *restricted
           volumeMounts: *mounts
       volumes:

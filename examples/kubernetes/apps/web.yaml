@@ -30,6 +30,9 @@ spec:
           readinessProbe:
             httpGet: { path: /, port: 8080 }
             periodSeconds: 2
+          # Without a request for CPU, a busy node starves the health check.
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -109,7 +109,7 @@ test('importing the client loads no server code, and no dependencies other than 
     'subnet',
   ].map((name) => `platform/${name}.js`)
   // A registration may have a command as its health check.
-  const commands = ['shell-command', 'stuck-commands', 'process-table', 'public-reason'].map(
+  const commands = ['shell-command', 'inherited-env', 'stuck-commands', 'process-table', 'public-reason'].map(
     (name) => `platform/${name}.js`,
   )
   const allowed = [

@@ -22,6 +22,7 @@ const MADE_ELSEWHERE: Readonly<Record<string, string>> = {
   'a newer muster wrote it': 'tests/disk/database.test.ts',
   'no copy of shop is left to take it': 'tests/attention/workers.integration.test.ts',
   'etcdserver: too many requests': 'tests/http/keys',
+  STOPPING: 'tests/e2e/process/shutdown-delay.test.ts',
 }
 /** What the reader asks, not what is answered. */
 const QUESTIONS = [
@@ -168,6 +169,12 @@ test('each member problem produces the message that troubleshooting.md quotes', 
   await stranger.untilOutput(/MUSTER_PEER_CLUSTER/)
   await hear(stranger.stderr)
   await stranger.end()
+  const empty = await d.start(
+    `${RUN}musterd --data-dir empty --damaged-data rejoin --initial-cluster d=http://10.0.0.4:2380,e=http://10.0.0.4:2381`,
+  )
+  await empty.untilOutput(/this member has no data/)
+  await hear(empty.stderr)
+  await empty.end()
 
   // A history of a few events.
   await d.run('sed -i /INITIAL_CLUSTER/d /etc/default/musterd; echo MUSTER_EVENT_HISTORY=5 >>/etc/default/musterd')
