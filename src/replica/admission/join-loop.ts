@@ -19,6 +19,7 @@ export interface JoinLoopPorts {
   /** Sets the bootstrap status that peers get when they probe this member. Undefined withdraws it. */
   publishStatus(status: BootstrapStatus | undefined): Promise<void>
   sleep(ms: number): Promise<void>
+  monotonicMs(): number
   /** Returns a globally unique id. */
   randomId(): string
   readonly log: Log
@@ -113,26 +114,32 @@ async function sendUnlessDuplicate(request: AddressedJoinRequest, ports: JoinLoo
 class JoinBackoff {
   readonly #ports: JoinLoopPorts
   readonly #bootstrapSummary: string
-  #waitedMs = 0
+  readonly #beganMs: number
   #lastLogged = { sentence: '', atMs: 0 }
 
   constructor(ports: JoinLoopPorts, mayRejoin: boolean) {
     this.#ports = ports
+    this.#beganMs = ports.monotonicMs()
     this.#bootstrapSummary = mayRejoin
       ? 'this member has no data. With --damaged-data=rejoin, it founds a cluster only once all initial members have answered'
       : 'this member is new, and waits until it can reach a majority of the cluster'
   }
 
+  /** By the clock, since a probe of a vanished peer takes far longer than the pause after it. */
+  get #waitedMs(): number {
+    return this.#ports.monotonicMs() - this.#beganMs
+  }
+
   waitToRejoin(reasons: readonly string[]): Promise<void> {
     this.#logReasons('this member waits to rejoin its cluster, and retries every second', reasons)
-    return this.#sleep(RETRY_MS)
+    return this.#ports.sleep(RETRY_MS)
   }
 
   /** @param waitingCount How many other initial members are waiting too. */
   waitForInitialMembers(reasons: readonly string[], waitingCount: number): Promise<void> {
     const hasWaitedLong = this.#waitedMs >= BOOTSTRAP_QUIET_MS
     if (hasWaitedLong) this.#logReasons(this.#bootstrapSummary, reasons)
-    return this.#sleep(waitingCount > 0 && !hasWaitedLong ? STEP_MS : BOOTSTRAP_POLL_MS)
+    return this.#ports.sleep(waitingCount > 0 && !hasWaitedLong ? STEP_MS : BOOTSTRAP_POLL_MS)
   }
 
   #logReasons(summary: string, reasons: readonly string[]): void {
@@ -140,10 +147,5 @@ class JoinBackoff {
     if (sentence === this.#lastLogged.sentence && this.#waitedMs - this.#lastLogged.atMs < LOG_REPEAT_MS) return
     this.#lastLogged = { sentence, atMs: this.#waitedMs }
     this.#ports.log.warn({}, sentence)
-  }
-
-  #sleep(ms: number): Promise<void> {
-    this.#waitedMs += ms
-    return this.#ports.sleep(ms)
   }
 }

@@ -18,6 +18,7 @@ import type { AddressedJoinRequest } from '../../replica/admission/decide.ts'
 import type { StartFlags } from '../../replica/admission/enroll.ts'
 import type { JoinLoopPorts } from '../../replica/admission/join-loop.ts'
 import type { JoinResponse, PeerProbeResult } from '../../replica/admission/types.ts'
+import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { listenAll } from './listen.ts'
 import { admissionWaitReason } from './wait-reasons.ts'
@@ -60,6 +61,7 @@ export function startFlags(config: Config): StartFlags {
 export class AdmissionNetwork implements JoinLoopPorts {
   readonly log: Log
   readonly randomId = randomId
+  readonly monotonicMs = systemClock.monotonicMs
   readonly #parts: AdmissionParts
   #listener: BootstrapListener | undefined
   #status: BootstrapStatus | undefined

@@ -188,6 +188,7 @@ export class Machine {
         if (!process.isOver) this.#applicant = applicant
       },
       sleep: (ms) => pause(ms * TIME_SCALE),
+      monotonicMs: () => site.timeline.nowMs / TIME_SCALE,
       randomId: () => site.randomId(),
       log: site.logOf(this.name),
     }
