@@ -58,6 +58,7 @@ interface RunningPeer {
 const NO_SECOND_CLUSTER =
   'an initial member holds data, so this one founds no empty cluster. Add it to that cluster with muster member add. To start over instead, ' +
   'stop all members and empty their data directories'
+const ALL_LOST = 'if all members have lost their data, stop them and use muster snapshot restore'
 
 /** @param incarnation A random id for the new cluster, used if this member proposes to bootstrap one. */
 export function decideAdmission(
@@ -78,8 +79,9 @@ export function decideAdmission(
   }
   if (peers.length > 0) return decideJoin(joiner, progress, peers)
   if (joiner.state === 'existing') {
-    if (joiner.mayRejoin || probes.some((probe) => 'isUnasked' in probe))
-      return { kind: 'wait', reasons: waitReasons(probes, joiner) }
+    if (probes.some((probe) => 'isUnasked' in probe)) return { kind: 'wait', reasons: waitReasons(probes, joiner) }
+    if (joiner.mayRejoin)
+      return { kind: 'wait', reasons: [...waitReasons(probes, joiner), ...(listings.length === 0 ? [ALL_LOST] : [])] }
     const last = listings.at(-1)
     return (last === undefined ? undefined : checkInitialCluster(joiner, last.listing)) ?? NO_PEER_RESPONDED
   }

@@ -35,7 +35,7 @@ test('an init folder replaces an empty single-member data directory, but refuses
 })
 
 test('a cluster grown from one member cannot bootstrap twice, and a restore keeps the current root token valid', async () => {
-  const { run, refusal, startMembers, healthy } = await initCluster(['a'])
+  const { run, refusal, spawn, startMembers, healthy } = await initCluster(['a'])
   const members = await startMembers()
   await run(
     `cp -a muster-cluster/a outdated; rm -r outdated/data; muster set /k v; muster init --add ${(await seatOf('b')).word}`,
@@ -47,10 +47,11 @@ test('a cluster grown from one member cannot bootstrap twice, and a restore keep
   )
   await Promise.all(members.map(stop))
   await run('rm -r muster-cluster/?/data')
-  for (const folder of ['outdated', 'muster-cluster/a'])
-    expect(await refusal(`musterd --config-file ${folder} --damaged-data rejoin`)).toContain(
-      'snapshot restore --config-file',
-    )
+  for (const words of ['outdated --damaged-data rejoin', 'muster-cluster/a'])
+    expect(await refusal(`musterd --config-file ${words}`)).toContain('snapshot restore --config-file')
+  const waiting = spawn('a', '--damaged-data rejoin')
+  await waiting.untilOutput(/waits to rejoin .*use muster snapshot restore/)
+  await stop(waiting)
   expect(await run('muster snapshot restore after.snap --config-file outdated 2>&1')).toContain(`${id} was not added`)
   for (const name of ['a', 'b'])
     expect(await run(`muster snapshot restore before.snap --config-file muster-cluster/${name}`)).toContain(
