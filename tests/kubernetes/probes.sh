@@ -3,7 +3,8 @@
 
 # The reader's copy of the example, with `muster` on the PATH.
 example=$work/example
-mkdir "$work/bin" && cp -r examples/kubernetes "$example" && rm -rf "$example/muster-cluster"
+copy_example() { cp -r examples/kubernetes "$example" && rm -rf "$example/muster-cluster"; }
+copy_example && mkdir "$work/bin"
 printf '#!/bin/bash\nexec %q %q "$@"\n' "$PWD/node_modules/.bin/node" "$PWD/dist/bin/muster.js" >"$work/bin/muster"
 chmod +x "$work/bin/muster"
 

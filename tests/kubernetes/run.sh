@@ -30,6 +30,7 @@ step 'three members start with TLS and logins' secure_cluster_starts
 step 'a client without a token is refused' guests_are_refused
 step "no Secret has a CA's key or root's token" admin_folder_stays_outside
 step "the Service's variables neither reach a program as its port, nor cause warnings" service_variables_do_no_harm
+step 'a second cluster in another namespace stays apart' without_failures secure_twin_stays_apart
 step 'an application under muster run and one with sidecars find each other' applications_start
 step 'new settings and new pods of theirs fail no call' while_called applications_change
 step 'a rolling restart fails no request' without_failures while_called restarts_all follow 'Restart and upgrade'
@@ -52,5 +53,5 @@ step 'it founds no cluster after losing two volumes or all, and is restored' wit
 step 'its further pods wait until they are added' without_failures trial_grows
 step 'the manifests and the members of the last release start in another namespace' last_release_starts
 step 'they are upgraded to the base' without_losses last_release_is_upgraded
-step 'a client of one namespace is not led to the members of its own' twins_stay_apart
+step 'a client there is not led from the base to the members of its own namespace' only_reaches trial 4 '--endpoints http://muster.trial.svc:2379'
 cat "$work/reports"

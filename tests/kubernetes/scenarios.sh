@@ -35,6 +35,24 @@ service_variables_do_no_harm() {
     ! grep unrecognized /tmp/log'
 }
 
+# only_reaches NAME COUNT FLAGS: from the pod `load`, each URL that the members advertise leads to the cluster that these flags select.
+only_reaches() {
+  kubectl exec load -- sh -ec "
+    muster $3 set /whose $1 >/dev/null
+    for url in \$(muster $3 member list | grep -o 'https\?://[^ ]*:2379'); do
+      muster $3 --no-sync --endpoints \$url get --quorum /whose
+    done" | grep -cx "$1" | grep -x "$2"
+}
+
+secure_twin_stays_apart() {
+  local example=$work/twin
+  copy_example &&
+    as_reader "$(recipe 'With TLS and logins' | sed 's/namespace muster/namespace twin/; s/\.muster\.svc/.twin.svc/g')" &&
+    use_namespace muster && kubectl exec -i load -- sh -c 'cat >/tmp/twin.json' <"$example/muster-cluster/admin/connection.json" &&
+    only_reaches twin 3 '--connection /tmp/twin.json' && only_reaches first 3 '--connection /load/connection.json' &&
+    kubectl delete namespace twin
+}
+
 restarts_all() {
   local before pod
   before=$(pod_ids --selector app=muster) && "$@" && until_true has_voters 3 || return 1
@@ -50,7 +68,6 @@ served_certificate() {
   on_node openssl s_client -connect "$(kubectl get pod muster-1 --output 'jsonpath={.status.podIP}'):2379" </dev/null 2>/dev/null | openssl x509
 }
 serves_its_folder() { [ "$(served_certificate)" = "$(openssl x509 -in "$example/muster-cluster/muster-1/server.pem")" ]; }
-folders_are_loaded() { admin init --dry-run | grep -c Copy | grep -x 0; }
 
 certificates_are_renewed() {
   local pods old
@@ -204,16 +221,4 @@ last_release_starts() {
 last_release_is_upgraded() {
   follow 'From the manifests of 1.3.0' && until_true kubectl exec muster-0 -- muster status &&
     [ "$(kubectl exec muster-0 -- muster member list | grep -c 'peerURLs=http://muster-.\.muster-members\.old\.svc:2380')" = 3 ]
-}
-
-# A client follows the URLs that the members advertise. Here it is in the namespace of their twins.
-twins_stay_apart() {
-  local other='muster --endpoints http://muster.trial.svc:2379'
-  kubectl exec load -- sh -ec "
-    muster --endpoints http://muster:2379 set /whose old
-    $other set /whose trial
-    for url in \$($other member list | grep -o 'http://[^ ]*:2379'); do
-      test \"\$(muster --no-sync --endpoints \$url get --quorum /whose)\" = trial
-      echo \$url
-    done" | grep -c . | grep -x 6
 }

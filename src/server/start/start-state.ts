@@ -114,7 +114,7 @@ async function resolveFirstStartFlags(
     { log },
   )
   const resolved = startFlags(config)
-  // Such a member may still use the list to find its cluster.
+  // A member that is added later can still use the list to find its cluster.
   if (resolved.mayRejoin && isLaterMember(resolved)) return { ...resolved, initialClusterState: 'existing' }
   checkBootstrap(config)
   return { ...resolved, isDiscovered: originalConfig.discovery !== '' && config.initialClusterState === 'new' }
