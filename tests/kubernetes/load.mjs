@@ -27,6 +27,8 @@ const headers = {
 }
 
 const acknowledged = []
+/** The last request of each agent. */
+const latest = new Map()
 let marked = 0
 let written = 0
 let report = { succeeded: 0, failed: 0, empty: 0, examples: [] }
@@ -61,19 +63,27 @@ async function read(agent) {
   return answer
 }
 
+async function count(operation, agent) {
+  const { status, text } = await operation(agent).catch((error) => ({ text: error.message }))
+  if (status < 300) report.succeeded += 1
+  else if (report.failed++ < EXAMPLES_MAX)
+    report.examples.push(`${new Date().toISOString()} ${operation.name}: ${status} ${text}`)
+}
+
 async function repeat(operation, keepAlive) {
   const agent = new Agent({ keepAlive })
   while (performance.now() < RUN_MS_MAX) {
-    const { status, text } = await operation(agent).catch((error) => ({ text: error.message }))
-    if (status < 300) report.succeeded += 1
-    else if (report.failed++ < EXAMPLES_MAX)
-      report.examples.push(`${new Date().toISOString()} ${operation.name}: ${status} ${text}`)
+    const counted = count(operation, agent)
+    latest.set(agent, counted)
+    await counted
     await sleep(keepAlive ? PAUSE_MS : 5 * PAUSE_MS)
   }
 }
 
 const CONTROLS = {
-  '/report': () => {
+  '/report': async () => {
+    // A request that hangs belongs to this report, and not to the next.
+    await Promise.all(latest.values())
     const past = report
     report = { succeeded: 0, failed: 0, empty: 0, examples: [] }
     return past
