@@ -27,8 +27,7 @@ const headers = {
 }
 
 const acknowledged = []
-/** The last request of each agent. */
-const latest = new Map()
+const lastRequestByAgent = new Map()
 let marked = 0
 let written = 0
 let report = { succeeded: 0, failed: 0, empty: 0, examples: [] }
@@ -63,7 +62,7 @@ async function read(agent) {
   return answer
 }
 
-async function count(operation, agent) {
+async function sendAndCount(operation, agent) {
   const { status, text } = await operation(agent).catch((error) => ({ text: error.message }))
   if (status < 300) report.succeeded += 1
   else if (report.failed++ < EXAMPLES_MAX)
@@ -73,8 +72,8 @@ async function count(operation, agent) {
 async function repeat(operation, keepAlive) {
   const agent = new Agent({ keepAlive })
   while (performance.now() < RUN_MS_MAX) {
-    const counted = count(operation, agent)
-    latest.set(agent, counted)
+    const counted = sendAndCount(operation, agent)
+    lastRequestByAgent.set(agent, counted)
     await counted
     await sleep(keepAlive ? PAUSE_MS : 5 * PAUSE_MS)
   }
@@ -83,7 +82,7 @@ async function repeat(operation, keepAlive) {
 const CONTROLS = {
   '/report': async () => {
     // A request that hangs belongs to this report, and not to the next.
-    await Promise.all(latest.values())
+    await Promise.all(lastRequestByAgent.values())
     const past = report
     report = { succeeded: 0, failed: 0, empty: 0, examples: [] }
     return past

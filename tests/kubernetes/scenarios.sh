@@ -45,6 +45,7 @@ only_reaches() {
 }
 
 secure_twin_stays_apart() {
+  # copy_example and as_reader see this one, so the second cluster gets an admin folder of its own.
   local example=$work/twin
   copy_example &&
     as_reader "$(recipe 'With TLS and logins' | sed 's/namespace muster/namespace twin/; s/\.muster\.svc/.twin.svc/g')" &&
