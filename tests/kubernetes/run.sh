@@ -53,6 +53,6 @@ step 'it founds no cluster after losing two volumes or all, and is restored' wit
 step 'its further pods wait until they are added' without_failures trial_grows
 step 'the manifests and the members of the last release start in another namespace' last_release_starts
 step 'they are upgraded to the base' without_losses last_release_is_upgraded
-step 'a client in that namespace stays with the first cluster if it names that one' \
+step "a client in the old cluster's namespace reaches only the trial's members through the trial's Service" \
   only_reaches trial 4 '--endpoints http://muster.trial.svc:2379'
 cat "$work/reports"

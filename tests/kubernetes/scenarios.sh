@@ -45,7 +45,7 @@ only_reaches() {
 }
 
 secure_twin_stays_apart() {
-  # copy_example and as_reader see this one, so the second cluster gets an admin folder of its own.
+  # The second cluster needs an admin folder of its own. copy_example and as_reader use this variable.
   local example=$work/twin
   copy_example &&
     as_reader "$(recipe 'With TLS and logins' | sed 's/namespace muster/namespace twin/; s/\.muster\.svc/.twin.svc/g')" &&
@@ -201,9 +201,17 @@ trial_starts() {
     start_load http://muster.trial.svc:2379 && until_true nothing_is_lost
 }
 
+survivor_has_more_than_backup() {
+  local saved backed_up
+  until_true follow 'Lost volumes' 2 && saved=$(as_reader 'muster snapshot show backup.snap /load' | wc -l) &&
+    follow 'Restore a backup' && backed_up=$(as_reader 'muster snapshot show backup.snap /load' | wc -l) &&
+    echo "$saved keys at the survivor, $backed_up in the backup" | tee -a "$work/reports" && ((saved > backed_up))
+}
+
 # Without the ConfigMap, only the rule for `--damaged-data=rejoin` keeps the two from founding a cluster.
 trial_survives_lost_volumes() {
   save_backup && kubectl delete configmap muster-founded && empty_members_wait 'only once all initial members have answered' &&
+    survivor_has_more_than_backup &&
     kubectl create configmap muster-founded --from-literal MUSTER_INITIAL_CLUSTER_STATE=existing && all_volumes_are_lost
 }
 
