@@ -112,7 +112,7 @@ export function addImport(program: Command): void {
     .option('--delete', 'remove keys from the target that the source does not have')
     .option('--local', 'copy what the member at --from has, without a quorum; for when the majority is lost')
     .option('--allow-public', 'copy protected keys even if anybody may read them at the target')
-    .option('--concurrency <N>', 'parallel writes', wholeNumber(1, 1024), 32)
+    .option('--concurrency <N>', 'parallel writes of single keys', wholeNumber(1, 1024), 32)
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
     .addOption(
       new Option('--patience <SECONDS>', 'the same as --retry-timeout').argParser(wholeSeconds(0, 86_400)).hideHelp(),

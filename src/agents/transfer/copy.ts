@@ -4,6 +4,7 @@
  * One pass reads the target, compares the source with it, writes what differs, and removes what is gone. `apply-events.ts` handles
  * concurrent changes, and `verify.ts` checks the result.
  */
+import { BatchWriter } from './batch-writer.ts'
 import { TransferError } from './errors.ts'
 import { hashNode, hashPath } from './fingerprint.ts'
 import { NodeFlag, type NodeTable } from './node-table.ts'
@@ -17,6 +18,9 @@ import { removeWritten } from './written-keys.ts'
 /** TTLs that differ by no more than this count as equal. They are rounded up to whole seconds, and read at different moments. */
 const TTL_TOLERANCE_S = 2
 
+/** `update directory` adds or removes the TTL of a directory that exists. */
+type NeededWrite = 'none' | 'put' | 'refresh' | 'update directory' | 'replace key' | 'replace directory'
+
 export interface CopyTreeOptions {
   readonly source: ReadableTree
   readonly targetTree: ReadableTree
@@ -25,7 +29,7 @@ export interface CopyTreeOptions {
   readonly table: NodeTable
   /** If true, remove every key that only the target has. Otherwise remove only keys that this run wrote. */
   readonly mirror: boolean
-  /** The number of concurrent writes. */
+  /** The number of concurrent single writes. */
   readonly concurrency: number
   readonly counts: TransferCounts
   /** Is notified of every node with a TTL. */
@@ -44,22 +48,31 @@ export async function copyTree(options: CopyTreeOptions): Promise<number> {
   table.clearFlagOnAll(NodeFlag.target | NodeFlag.source | NodeFlag.directory)
   const targetHasData = await readTarget(options)
   const workers = new WorkerPool(options.concurrency)
+  const writer = new BatchWriter(options, workers)
   const listing = await source.list(signal)
   let sourceHasData = false
   /** Keys at whose path the target has a directory, which can be removed only once it is empty. */
   const blockedByDirs: TreeNode[] = []
   try {
     for await (const batch of listing.nodes) {
+      const toWrite: TreeNode[] = []
       for (const node of batch) {
         signal.throwIfAborted()
         sourceHasData ||= isData(node)
         counts.read += 1
-        await copyNode(options, node, workers, blockedByDirs)
+        const write = compareNode(options, node)
+        if (write === 'put') toWrite.push(node)
+        else if (write === 'replace directory') blockedByDirs.push(node)
+        // Nothing below the new directory may be written until it has replaced the key.
+        else if (write === 'replace key') await putNode(options, node)
+        else if (write !== 'none') await workers.add(() => updateTtl(options, node, write))
       }
+      // Nothing waits for a later batch, since TTLs would grow by that time.
+      await writer.add(toWrite)
     }
-    await workers.drain()
+    await writer.drain()
   } finally {
-    await workers.waitUntilIdle()
+    await writer.waitUntilIdle()
   }
   if (options.mirror && targetHasData && !sourceHasData) {
     const message =
@@ -69,7 +82,7 @@ export async function copyTree(options: CopyTreeOptions): Promise<number> {
   await removeGone(options)
   for (const node of blockedByDirs) {
     await options.target.remove(node.path, { dir: true, recursive: options.mirror })
-    if (await options.target.put(node)) counts.written += 1
+    await putNode(options, node)
   }
   return listing.index
 }
@@ -94,13 +107,8 @@ async function readTarget({ targetTree, table, signal }: CopyTreeOptions): Promi
   return hasData
 }
 
-async function copyNode(
-  options: CopyTreeOptions,
-  node: TreeNode,
-  workers: WorkerPool,
-  blockedByDirs: TreeNode[],
-): Promise<void> {
-  const { table, target, counts, ttls } = options
+/** Records a node of the source, and returns what the target needs for it. */
+function compareNode({ table, counts, ttls }: CopyTreeOptions, node: TreeNode): NeededWrite {
   const path = hashPath(node.path)
   const content = hashNode(node)
   let slot = table.find(path)
@@ -110,7 +118,7 @@ async function copyNode(
     // The node has expired, and the source is about to remove it. Its copy at the target expires too.
     if (slot >= 0) table.setFlag(slot, NodeFlag.source)
     counts.expired += 1
-    return
+    return 'none'
   }
   if (node.ttlSeconds === undefined) ttls?.forget(node.path)
   else ttls?.track(node.path, node.ttlSeconds)
@@ -121,32 +129,22 @@ async function copyNode(
   table.setExpiry(slot, expiryOf(node))
   if (isEqual && hasSameExpiry) {
     counts.equal += 1
-    return
+    return 'none'
   }
-  const { ttlSeconds } = node
-  if (isEqual && ttlSeconds !== undefined) {
-    await workers.add(async () => {
-      await ttls?.pendingRefresh(node.path)
-      if (!(await target.refresh(node, ttlSeconds))) await target.put(node)
-      counts.written += 1
-    })
-    return
-  }
-  if (existsAtTarget && wasDirectory && !node.dir) {
-    blockedByDirs.push(node)
-    return
-  }
-  if (existsAtTarget && node.dir && !wasDirectory) {
-    // A directory replaces a key. Nothing below it may be written until that is done.
-    await workers.drain()
-    if (await target.put(node)) counts.written += 1
-    return
-  }
-  await workers.add(async () => {
-    const refreshing = ttls?.pendingRefresh(node.path)
-    if (refreshing !== undefined) await refreshing
-    if (await target.put(node)) counts.written += 1
-  })
+  if (isEqual && node.ttlSeconds !== undefined) return 'refresh'
+  if (wasDirectory) return node.dir ? 'update directory' : 'replace directory'
+  return existsAtTarget && node.dir ? 'replace key' : 'put'
+}
+
+async function putNode({ target, counts }: CopyTreeOptions, node: TreeNode): Promise<void> {
+  if (await target.put(node)) counts.written += 1
+}
+
+async function updateTtl(options: CopyTreeOptions, node: TreeNode, write: NeededWrite): Promise<void> {
+  const { target, counts, ttls } = options
+  await ttls?.pendingRefresh(node.path)
+  if (write === 'refresh' && (await target.refresh(node, node.ttlSeconds as number))) counts.written += 1
+  else await putNode(options, node)
 }
 
 /** Removes the nodes that the source no longer has, if this run may remove them. */

@@ -5,13 +5,16 @@
  */
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
-import { ApiError } from '../../client/errors.ts'
+import { ApiError, ClientError } from '../../client/errors.ts'
+import type { TxnSet } from '../../client/keys/changes.ts'
 import { QuorumReader } from './quorum-reader.ts'
 import type { Retrier } from './retry.ts'
 import type { TreeNode } from './tree.ts'
 
 /** The most refused writes that are recorded by path. Further ones are only counted. */
 const REFUSED_PATHS_MAX = 1_000
+/** After this many transactions in a row have failed, no more are tried. The target may be an etcd, or the network too slow for them. */
+const FAILED_TXNS_MAX = 3
 
 export interface RefusedWrite {
   readonly path: string
@@ -25,6 +28,7 @@ export class TargetCluster {
   readonly retry: Retrier
   readonly #refused = new Map<string, RefusedWrite>()
   #refusedOverflow = 0
+  #failedTxns = 0
   /** The number of writes that changed something. */
   writes = 0
 
@@ -67,6 +71,25 @@ export class TargetCluster {
     } catch (error) {
       return this.#recordRefusal(node.path, error)
     }
+  }
+
+  /**
+   * Writes keys and new directories in one transaction, without retries. Returns false if that failed or its outcome is unknown. The caller
+   * must then `put` each node.
+   */
+  async tryPutAll(nodes: readonly TreeNode[]): Promise<boolean> {
+    if (this.#failedTxns >= FAILED_TXNS_MAX) return false
+    try {
+      await this.client.txn({ changes: nodes.map(changeOf), note: 'import' })
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      this.#failedTxns += 1
+      return false
+    }
+    this.#failedTxns = 0
+    this.writes += nodes.length
+    if (this.#refused.size > 0) for (const { path } of nodes) this.#refused.delete(path)
+    return true
   }
 
   /** Recreates a node that has expired, unless its path exists again. @throws as `put`. */
@@ -137,6 +160,10 @@ export class TargetCluster {
     else this.#refusedOverflow += 1
     return false
   }
+}
+
+function changeOf({ path: key, dir, value, ttlSeconds: ttl }: TreeNode): TxnSet {
+  return dir ? { action: 'set', key, dir, ttl } : { action: 'set', key, value, ttl }
 }
 
 function isCode(error: unknown, code: number): boolean {
