@@ -17,6 +17,7 @@ import { ConfigError } from './errors.ts'
 import { STORED_KEYS_MAX } from './limits.ts'
 import { type ApplyPlan, planApply } from './plan.ts'
 import type { DesiredKeys } from './source.ts'
+import { dropUnrelatedKeys } from './unrelated-keys.ts'
 
 /** After this many attempts with an unknown outcome, the last error is thrown. */
 const ATTEMPTS_MAX = 5
@@ -48,6 +49,7 @@ export async function compare(client: ApplyClient, desired: DesiredKeys, prune: 
     keysMax: STORED_KEYS_MAX,
     hidden: [...desired.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
     mayHaveShape: (directory) => prune || desired.keys.has(directory),
+    trim: prune ? undefined : (root, shapes) => dropUnrelatedKeys(root, desired, shapes),
   })
   requireDirectory(desired.prefix, stored)
   return { desired, stored, prune, plan: planApply(desired, stored, prune) }

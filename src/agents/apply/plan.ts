@@ -89,7 +89,7 @@ export function planApply(given: DesiredKeys, stored: StoredDocument, prune: boo
     shapeChanges: shapes.changes.filter(({ action }) => action === 'set'),
     lacksOnlyShape: !hasShape && differences.length === 0,
     emptiedDirs,
-    storeOnlyCount: storeOnlyKeys.length - removed.length,
+    storeOnlyCount: storeOnlyKeys.length - removed.length + stored.omittedCount,
   }
 }
 

@@ -53,6 +53,14 @@ export interface StoredDocument {
   readonly shapes: Shapes
   /** The `modifiedIndex` of each shape, by its directory. */
   readonly shapeIndexes: ReadonlyMap<string, number>
+  /** See `TrimmedListing`. */
+  readonly omittedCount: number
+}
+
+export interface TrimmedListing {
+  readonly root: NodeJson
+  /** The number of values without a TTL that were dropped from the listing. */
+  readonly omittedCount: number
 }
 
 export interface DocumentReadOptions {
@@ -62,6 +70,8 @@ export interface DocumentReadOptions {
   readonly mayHaveShape?: (directory: string) => boolean
   /** The most keys to read. By default only the response size limits them. */
   readonly keysMax?: number
+  /** Drops the nodes that the caller does not need, before `keys` is built from the listing. */
+  readonly trim?: ((root: NodeJson, shapes: Shapes) => TrimmedListing) | undefined
 }
 
 /** @throws ClientError */
@@ -84,8 +94,9 @@ export async function readStoredDocument(
 
 /** Assembles the document. Keys with a TTL are left out, because they belong to the programs that renew them. */
 export function documentOf(prefix: string, { root, keys, shapes }: StoredDocument): DocumentNode {
-  const permanent = [...keys].flatMap(([key, { value, expires }]) => (expires ? [] : [[key, value] as const]))
-  return assembleDocument(prefix, new Map([[prefix, root?.value], ...permanent]), shapes)
+  const permanent = new Map([[prefix, root?.value]])
+  for (const [key, { value, expires }] of keys) if (!expires) permanent.set(key, value)
+  return assembleDocument(prefix, permanent, shapes)
 }
 
 /** See `Keys.document`. */
@@ -99,6 +110,7 @@ export async function readDocument<T>(client: KeyReader, path: string): Promise<
 class DocumentRead implements StoredDocument {
   index = 0
   root: NodeJson | undefined
+  omittedCount = 0
   readonly keys = new Map<string, StoredDocumentKey>()
   readonly shapes = new Map<string, DocumentNode>()
   readonly shapeIndexes = new Map<string, number>()
@@ -118,19 +130,20 @@ class DocumentRead implements StoredDocument {
 
   async read(): Promise<void> {
     const prefix = this.#prefix
-    const { hidden = [], mayHaveShape = (path) => !this.#pathsInShapes.has(path) } = this.#options
+    const { hidden = [], trim, mayHaveShape = (path) => !this.#pathsInShapes.has(path) } = this.#options
     // Add a trailing slash, so that a permission on `/app/*` covers the read as well as one on `/app*`.
     const { node, index } = await this.#fetch(prefix === '/' ? prefix : `${prefix}/`)
     this.index = index
     this.root = node
-    for (const child of node?.nodes ?? []) this.#collect(child)
+    this.#checkKeyCount(countDescendants(node))
     await this.#readShapes(selfAndAncestors(prefix))
     if (node?.dir !== true) return
-    const directories = [...this.keys].flatMap(([key, { value, expires }]) =>
-      value === undefined && !expires ? key : [],
-    )
-    for (const level of Map.groupBy(directories, (key) => key.split('/').length).values())
-      await this.#readShapes(level.filter(mayHaveShape))
+    for (let level = permanentDirectoriesIn(node); level.length > 0; level = level.flatMap(permanentDirectoriesIn))
+      await this.#readShapes(level.map(({ key = '/' }) => key).filter(mayHaveShape))
+    const listing = trim?.(node, this.shapes) ?? { root: node, omittedCount: 0 }
+    this.root = listing.root
+    this.omittedCount = listing.omittedCount
+    for (const child of listing.root.nodes ?? []) this.#collect(child)
     const hiddenPathsInShapes = new Set(
       [...this.shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)]),
     )
@@ -178,12 +191,24 @@ class DocumentRead implements StoredDocument {
     const expires = expiration !== undefined || this.keys.get(parentOf(key))?.expires === true
     if (!expires && key.includes('/_', this.#prefix.length - 1)) this.#detectTornRead(node)
     this.keys.set(key, { value: dir === true ? undefined : value, expires })
-    const { keysMax = Number.POSITIVE_INFINITY } = this.#options
-    if (this.keys.size > keysMax) throw treeTooLargeError(this.#prefix, `${keysMax} keys`)
+    this.#checkKeyCount(this.keys.size)
     for (const child of nodes) this.#collect(child)
+  }
+
+  #checkKeyCount(count: number): void {
+    const { keysMax = Number.POSITIVE_INFINITY } = this.#options
+    if (count > keysMax) throw treeTooLargeError(this.#prefix, `${keysMax} keys`)
   }
 
   #detectTornRead({ modifiedIndex = 0 }: NodeJson): void {
     if (modifiedIndex > this.index) this.isTorn = true
   }
+}
+
+function countDescendants(node: NodeJson | undefined): number {
+  return node?.nodes?.reduce((count, child) => count + 1 + countDescendants(child), 0) ?? 0
+}
+
+function permanentDirectoriesIn({ nodes = [] }: NodeJson): readonly NodeJson[] {
+  return nodes.filter(({ dir, expiration }) => dir === true && expiration === undefined)
 }
