@@ -58,7 +58,7 @@ export const properties: Properties = {
     (values, format) => {
       const pairs = values.map((value, at) => [`V${at}`, value] as const)
       try {
-        const text = writeDocument('/app', documentOf(pairs), format)
+        const text = writeDocument('/app', documentOf(pairs), format).join('')
         assert.deepEqual(pairsIn(text, { format }), pairs)
         if (format !== 'shell') assert.deepEqual(Object.entries(parse(text)), pairs)
       } catch (error) {

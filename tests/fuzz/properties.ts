@@ -17,7 +17,7 @@ export const properties: Properties = {
   'every document has an export, which is read back': fc.property(
     fc.uniqueArray(fc.tuple(word, word), { maxLength: 3, selector: ([name]) => name }),
     (pairs) => {
-      const text = writeDocument('/app', documentOf(pairs), 'properties')
+      const text = writeDocument('/app', documentOf(pairs), 'properties').join('')
       assert.deepEqual(pairsIn(text, { format: 'properties' }), pairs)
     },
   ),

@@ -18,5 +18,5 @@ export async function put(client: Keys, text: string | DesiredKeys, prune = fals
 }
 
 export async function exported(client: Keys, format: FileFormat = 'yaml', prefix = '/app'): Promise<string> {
-  return writeDocument(prefix, documentOf(prefix, await readStoredDocument(client, prefix)), format)
+  return writeDocument(prefix, documentOf(prefix, await readStoredDocument(client, prefix)), format).join('')
 }

@@ -6,19 +6,18 @@
 import { jsonOf } from '../../document/json.ts'
 import { type DocumentNode, isCollection } from '../../document/node.ts'
 import { formatScalar, type TypedFormat } from '../../document/scalars.ts'
-import { yamlOf } from '../../document/yaml.ts'
 import type { EnvDialect } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { type FileFormat, readText } from './source.ts'
 import { writeEnv } from './write-env.ts'
+import { writeYaml } from './write-yaml.ts'
 
 export type ExportFormat = FileFormat | EnvDialect
 
 /** The writers to try for each format, the most readable first. */
-const WRITERS: Readonly<Record<ExportFormat, readonly ((top: DocumentNode) => string)[]>> = {
+const WRITERS: Readonly<Record<Exclude<ExportFormat, 'yaml'>, readonly ((top: DocumentNode) => string)[]>> = {
   // When indented like the console's export, some documents would be mistaken for one.
   json: [(top) => `${jsonOf(top, '\n')}\n`, (top) => `${jsonOf(top)}\n`],
-  yaml: [(top) => yamlOf(top, true), (top) => yamlOf(top, false)],
   toml: [(top) => tomlTable(top, []).trimStart()],
   env: [(top) => writeEnv(top, 'env')],
   dotenv: [(top) => writeEnv(top, 'dotenv')],
@@ -34,22 +33,30 @@ const WRITERS: Readonly<Record<ExportFormat, readonly ((top: DocumentNode) => st
   ],
 }
 
-/** @throws ConfigError */
-export function writeDocument(prefix: string, document: DocumentNode, format: ExportFormat): string {
+/** Returns the file's text in parts, since joining them would copy it. @throws ConfigError */
+export function writeDocument(prefix: string, document: DocumentNode, format: ExportFormat): readonly string[] {
   const nested = isTyped(format) ? undefined : document.children.find(isCollection)
   if (nested !== undefined)
     throw new ConfigError(
       'MUSTER_CONFIG_MISFIT',
       `"${nested.name}" in ${prefix} is a ${nested.type}, and ${format} has only values; try --format yaml`,
     )
-  for (const write of WRITERS[format]) {
-    const text = write(document)
-    if (roundTrips(text, format, document)) return text
-  }
+  const parts = writeVerified(document, format)
+  if (parts !== undefined) return parts
   throw new ConfigError(
     'MUSTER_CONFIG_MISFIT',
     `${prefix} cannot be written as ${format} without loss; try another format, or none`,
   )
+}
+
+/** Returns undefined if no writer's text is read back as the same document. */
+function writeVerified(document: DocumentNode, format: ExportFormat): readonly string[] | undefined {
+  if (format === 'yaml') return writeYaml(document, (text, part) => roundTrips(text, format, part))
+  for (const write of WRITERS[format]) {
+    const text = write(document)
+    if (roundTrips(text, format, document)) return [text]
+  }
+  return undefined
 }
 
 function isTyped(format: ExportFormat): format is TypedFormat {

@@ -13,7 +13,7 @@ import {
 } from 'yaml'
 import { collection, DEPTH_MAX, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
-import { withoutStackTraces, yamlTokens } from '../../platform/yaml-tokens.ts'
+import { withoutStackTraces, type YamlToken, yamlTokens } from '../../platform/yaml-tokens.ts'
 import { LineError } from './errors.ts'
 import {
   addUniqueName,
@@ -32,7 +32,7 @@ const DOCUMENTS_MAX = 1000
 
 /** Empty documents are left out. @throws LineError */
 export function readYamlDocuments(text: string): readonly DocumentNode[] {
-  checkLimits(text)
+  checkYamlLimits([text])
   const lines = new LineCounter()
   const options = { schema: 'failsafe', lineCounter: lines, prettyErrors: false, uniqueKeys: false }
   const reader = new YamlReader(lines)
@@ -41,13 +41,14 @@ export function readYamlDocuments(text: string): readonly DocumentNode[] {
   )
 }
 
-function checkLimits(text: string): void {
+/** @param parts The text of a file, cut only before a line that begins a name or a list item. @throws LineError */
+export function checkYamlLimits(parts: readonly string[]): void {
   let tokens = 0
   let keys = 0
   let depth = 0
   let documents = 0
   let quoted = 0
-  for (const { type, source, line } of yamlTokens(text)) {
+  for (const { type, source, line } of tokensOf(parts)) {
     if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeepError(line)
     if (/^flow-.*-end/.test(type)) depth -= 1
     if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooManyError(line, DOCUMENTS_MAX, 'documents')
@@ -56,6 +57,13 @@ function checkLimits(text: string): void {
     if (type === 'double-quoted-scalar') quoted += source.length
     if (type === 'single-quoted-scalar') quoted += countOccurrences("''", source) * 2
     if (quoted > QUOTED_CHARS_MAX) throw tooManyError(line, QUOTED_CHARS_MAX, 'characters in quotes')
+  }
+}
+
+function* tokensOf(parts: readonly string[]): Generator<YamlToken, void, void> {
+  for (const [at, part] of parts.entries()) {
+    // The lexer begins a document at the start of every text.
+    for (const token of yamlTokens(part)) if (at === 0 || token.type !== 'doc-mode') yield token
   }
 }
 

@@ -12,7 +12,7 @@ import { cases, SEED } from '../../support/search.ts'
 const text = fc.string({ unit: fc.constantFrom(...'qnt1 \t\n\'\'""\\\\$`#!~:;&(){}[*=é\u00a0'), maxLength: 6 })
 const sample = (arbitrary) => fc.sample(arbitrary, { seed: SEED, numRuns: cases(5000) })
 const written = (value, format, name = 'V') =>
-  writeDocument('/app', collection('', 'map', [scalar(name, 'text', value)]), format)
+  writeDocument('/app', collection('', 'map', [scalar(name, 'text', value)]), format).join('')
 const read = (file, format, warn?) => readText(file, { format, warn }).children[0].text
 
 /** What `V` is after each file. With `-e`, an attempt to run a part of one fails the test. */

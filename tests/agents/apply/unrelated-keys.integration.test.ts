@@ -49,10 +49,22 @@ test('one key is compared with a few of the keys beside it, and all of them are 
   const others = Array.from({ length: 1000 }, (_, at) => [`/app/${at % 10}/${at}`, 'x'])
   await client.txn({ changes: sets(Object.fromEntries(others)) })
   await client.set('/app/9/registration', 'x', { ttl: 1000 })
+  await client.mkdir('/app/lease', { ttl: 1000 })
+  await client.txn({ changes: sets({ '/app/lease/a': 'x', '/app/lease/b': 'x' }) })
   const { stored, plan } = await compare(client, wanted('one: key'), false)
-  expect([...stored.keys.keys()]).toEqual(['/app/0', '/app/0/0'])
+  expect([...stored.keys.keys()]).toEqual(['/app/0', '/app/0/0', '/app/lease', '/app/lease/a'])
   expect(plan.storeOnlyCount).toBe(1000)
   expect((await compare(client, wanted('one: key'), true)).plan.differences).toHaveLength(1001)
+})
+
+test('a list replaces all keys in its directory, also those that no shape names', async () => {
+  const { client } = await startChanges()
+  await put(client, 'old: [x]')
+  const added = ['/app/new/1', '/app/new/2', '/app/old/1', '/app/old/2']
+  await client.txn({ changes: added.map((key) => ({ action: 'set', key, value: 'x' })) })
+  const { plan } = await compare(client, wanted('new: [x]\nold: {a: x}'), false)
+  const removed = plan.differences.filter(({ kind }) => kind === 'removed').map(({ key }) => key)
+  expect(removed).toEqual([...added, '/app/old/0'].sort())
 })
 
 test('a file that moves its name before an unrelated key changes the order', async () => {
