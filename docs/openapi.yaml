@@ -37,6 +37,12 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/recursive" }
         - { name: sorted, in: query, description: Sort each directory by key., schema: { type: boolean } }
+        - {
+            name: queueTicket,
+            in: query,
+            description: "Of in-order keys, list only the first, the one before this number, and this one. Not in etcd.",
+            schema: { type: integer, minimum: 0 },
+          }
         - { $ref: "#/components/parameters/quorum" }
         - {
             name: wait,

@@ -10,6 +10,7 @@ import type { KeyAccessRequest } from '../../auth/access.ts'
 import type { CommandFailure } from '../../store/commands/outcome.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
+import { isSmallQueue, narrowToTicket } from '../../store/tree/queue-listing.ts'
 import type { AccessDenial, Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { ClusterRefusal, ClusterWriteResult } from '../ports.ts'
@@ -19,7 +20,7 @@ import { sendChunks } from './chunks.ts'
 import type { FastPathClient, RoutedClient } from './client.ts'
 import { fitsOneChunk, renderErrorInChunks, renderEvent, renderEventInChunks, renderFileInChunks } from './json.ts'
 import { applyValueLimit, exceededKeyLimit } from './key-limits.ts'
-import { isSmallListing, sendListing } from './listing.ts'
+import { isSmallListing, listingText, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
 import { parseKeysRequest } from './parse.ts'
 import type { BufferedResponse, LongLivedResponse } from './responses.ts'
@@ -106,9 +107,9 @@ export class KeysHandler {
     if (request.kind === 'read' && !request.quorum) return false
     const found = this.#context.member.store.tree.get(request.kind === 'read' ? request.path : request.command.path)
     if ('ok' in found) return false
-    return found.dir
-      ? request.kind === 'read' && !tinyListingNodes(found, request.recursive)
-      : !fitsOneChunk(found.value)
+    if (!found.dir) return !fitsOneChunk(found.value)
+    if (request.kind === 'write') return false
+    return request.queueTicket === undefined ? !tinyListingNodes(found, request.recursive) : !isSmallQueue(found)
   }
 
   #watch({ client, permit }: KeysExchange, request: WatchKeyRequest): void {
@@ -132,11 +133,14 @@ export class KeysHandler {
     const { member } = this.#context
     const { store } = member
     const { client } = exchange
-    const found = store.tree.get(request.path)
+    let found = store.tree.get(request.path)
     if ('ok' in found) {
       store.countGet(false)
       return this.#finish(exchange, failureResponse(member, found))
     }
+    // A larger queue is no small listing either, so `#list` schedules it and it comes back here.
+    if (request.queueTicket !== undefined && found.dir && (isScheduled || isSmallQueue(found)))
+      found = narrowToTicket(found, request.queueTicket)
     const buffered = found.dir ? this.#tinyListingResponse(found, request) : fileResponse(member, found)
     if (buffered !== undefined) this.#finish(exchange, buffered)
     else if ('decline' in client) return client.decline()
@@ -150,7 +154,12 @@ export class KeysHandler {
 
   #tinyListingResponse(directory: Node, request: ReadRequest): BufferedResponse | undefined {
     const { member } = this.#context
-    const body = this.#tinyListings.textOf(directory, request, member.clockNowMs())
+    const clockMs = member.clockNowMs()
+    // The cache can only tell whole listings apart: another predecessor may change neither the count nor the newest index.
+    const body =
+      request.queueTicket === undefined
+        ? this.#tinyListings.textOf(directory, request, clockMs)
+        : tinyListingNodes(directory, false) && listingText({ ...request, directory, clockMs })
     return body === undefined
       ? undefined
       : { status: 200, headers: successHeaders(member, member.store.storeIndex), body }

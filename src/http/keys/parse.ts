@@ -14,6 +14,8 @@ export interface ReadRequest {
   readonly recursive: boolean
   readonly sorted: boolean
   readonly quorum: boolean
+  /** Narrows the listing of a directory to what the waiter with this ticket needs (`store/tree/queue-listing.ts`). Not in etcd. */
+  readonly queueTicket?: number
 }
 
 export interface WatchKeyRequest {
@@ -51,6 +53,7 @@ const EMPTY_FORM: KeysForm = Object.freeze(emptyForm())
 /** Above this many seconds, the expiration could overflow 64-bit nanoseconds. */
 const TTL_SIMPLE_MAX_S = 4_000_000_000
 const UINT64_MAX = 2n ** 64n - 1n
+const QUEUE_TICKET = /(?:^|&)queueTicket=([^&]*)/
 
 /**
  * Parses a request for the key at `path`.
@@ -110,7 +113,13 @@ export function parseKeysRequest(
       const stream = parseBool(form.stream) === true
       return { kind: 'watch', path: copyString(path), recursive, stream, since: waitIndex }
     }
-    return { kind: 'read', path, recursive, sorted: parseBool(form.sorted) === true, quorum }
+    const read = { kind: 'read', path, recursive, sorted: parseBool(form.sorted) === true, quorum } as const
+    const ticketText = QUEUE_TICKET.exec(query)?.[1]
+    if (ticketText === undefined) return read
+    const queueTicket = parseUint(ticketText)
+    return typeof queueTicket === 'number'
+      ? { ...read, queueTicket }
+      : invalidRequest(ErrorCode.invalidField, 'invalid value for "queueTicket"')
   }
   const ttl = ttlSeconds === undefined ? undefined : makeTtl(ttlSeconds, clock.wallNowMs())
   const command =
