@@ -20,6 +20,8 @@ export interface GetOptions extends CallOptions {
   readonly recursive?: boolean
   /** Sort children by key. */
   readonly sorted?: boolean
+  /** Of in-order keys, list only the first, the one before this number, and this one. etcd and muster 1.3 ignore it, and list all. */
+  readonly queueTicket?: number | undefined
 }
 
 export interface WriteOptions extends CallOptions {

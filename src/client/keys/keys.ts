@@ -72,8 +72,8 @@ export class Keys {
   get(path: string, options?: GetOptions): Promise<Found>
   get<T>(path: string, options: GetOptions & Decoding<T>): Promise<Found<T>>
   async get<T>(path: string, options: GetOptions & Partial<Decoding<T>> = {}): Promise<Found<T>> {
-    const { quorum, recursive, sorted, codec } = options
-    const target = keyTarget(this.#prefix.toFullKey(path), { quorum, recursive, sorted })
+    const { quorum, recursive, sorted, queueTicket, codec } = options
+    const target = keyTarget(this.#prefix.toFullKey(path), { quorum, recursive, sorted, queueTicket })
     const response = await this.#http.request({ ...callOptionsOf(options), method: 'GET', target })
     const event = this.#eventOf(response)
     const { value } = event.node
