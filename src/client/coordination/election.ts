@@ -14,6 +14,8 @@ import type { Session, SessionOptions } from './session.ts'
 
 const DELAY_MS_MIN = 100
 const DELAY_MS_MAX = 5_000
+/** A ticket number without a predecessor, so a read with it needs only the first entry. */
+const FIRST_ONLY = 0
 const REMOVAL_ACTIONS: ReadonlySet<string> = new Set(['delete', 'expire', 'compareAndDelete'])
 
 export interface CampaignOptions extends Pick<SessionOptions, 'ttl'> {
@@ -120,7 +122,7 @@ export class Election {
 
   /** The current leader by a linearizable read, or undefined if there is none. @throws ClientError; the signal's reason. */
   async leader(signal?: AbortSignal): Promise<Leader | undefined> {
-    const { entries } = await readQueue(this.#client, this.#directory, signal)
+    const { entries } = await readQueue(this.#client, this.#directory, signal, FIRST_ONLY)
     return leaderIn(entries)
   }
 
@@ -129,7 +131,7 @@ export class Election {
     let lastYielded: number | undefined
     for (let failures = 0; !isAborted(signal);) {
       try {
-        const { at, entries } = await readQueue(this.#client, this.#directory, signal)
+        const { at, entries } = await readQueue(this.#client, this.#directory, signal, FIRST_ONLY)
         failures = 0
         const leader = leaderIn(entries)
         if ((leader?.fence ?? 0) !== lastYielded) yield leader

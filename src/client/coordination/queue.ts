@@ -60,14 +60,20 @@ export function queueDirectory(kind: 'lock' | 'election', path: string): string 
   throw new RangeError(`"${path}" is not a valid name for a ${kind}: expected a path like "/name" or "/team/name"`)
 }
 
-/** Reads the queue linearizably. A missing directory is an empty queue. @throws ClientError; the signal's reason. */
+/**
+ * Reads the queue linearizably. A missing directory is an empty queue.
+ *
+ * @param queueTicket Lets the server leave out all entries but the first, this ticket's predecessor and the ticket itself.
+ * @throws ClientError; the signal's reason.
+ */
 export async function readQueue(
   client: Pick<Keys, 'get'>,
   directory: string,
   signal: AbortSignal | undefined,
+  queueTicket?: number,
 ): Promise<QueueSnapshot> {
   try {
-    const { node, index, clusterId } = await client.get(directory, { quorum: true, signal })
+    const { node, index, clusterId } = await client.get(directory, { quorum: true, queueTicket, signal })
     const entries: QueueEntry[] = []
     for (const { key = '', value = '' } of node.nodes ?? []) {
       const name = key.slice(key.lastIndexOf('/') + 1)
@@ -128,7 +134,7 @@ export class QueueTicket {
     const stopSignal = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal])
     for (let failures = 0, hasNotified = false; ;) {
       try {
-        const { at: position, entries } = await readQueue(this.#client, this.#directory, stopSignal)
+        const { at: position, entries } = await readQueue(this.#client, this.#directory, stopSignal, this.number)
         const at = entries.findIndex((entry) => entry.number === this.number)
         if (at < 0) throw this.#dropAsLost()
         if (at === 0) {
