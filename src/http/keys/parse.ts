@@ -14,7 +14,7 @@ export interface ReadRequest {
   readonly recursive: boolean
   readonly sorted: boolean
   readonly quorum: boolean
-  /** Narrows the listing of a directory to what the waiter with this ticket needs (`store/tree/queue-listing.ts`). Not in etcd. */
+  /** Narrows the listing of a directory to what the waiter with this ticket needs (`store/tree/listing.ts`). Not in etcd. */
   readonly queueTicket?: number
 }
 
