@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../tests/support/free-port.ts'
-import type { Contender, MemberOptions } from './contenders.ts'
+import type { Contender, MemberOptions, Probes } from './contenders.ts'
 import { getText, put } from './requests.ts'
 import { signalGroup, type Workspace, waitForExit } from './workspace.ts'
 
@@ -16,6 +16,11 @@ const MEMBERS = 3
 const START_MS_MAX = 30_000
 const STOP_MS_MAX = 10_000
 const POLL_MS = 20
+
+const V2_PROBES: Probes = {
+  isServing: async (url) => [200, 201].includes(await put(`${url}/v2/keys/bench-ready`, 'yes')),
+  isLeader: async (url, token) => (await getText(`${url}/v2/stats/self`, token)).text.includes('"StateLeader"'),
+}
 
 /** One member of a running cluster. */
 export interface BenchMember {
@@ -93,10 +98,12 @@ export class BenchCluster {
   /** The token used to query for the leader when auth is enabled. */
   token: string | undefined
   readonly #members: readonly MemberProcess[]
+  readonly #probes: Probes
 
   private constructor(contender: Contender, members: readonly MemberProcess[]) {
     this.contender = contender
     this.#members = members
+    this.#probes = contender.probes ?? V2_PROBES
   }
 
   /**
@@ -143,12 +150,14 @@ export class BenchCluster {
     return this.#members.map((member) => member.pid)
   }
 
-  /** Returns the member that reports itself as leader in /v2/stats/self. Waits if an election is in progress. */
+  /** Returns the member that reports itself as leader. Waits if an election is in progress. */
   async leader(): Promise<BenchMember> {
     const deadline = Date.now() + START_MS_MAX
     while (Date.now() < deadline) {
-      const states = await Promise.all(this.#members.map((member) => fetchRaftState(member, this.token)))
-      const leaders = this.#members.filter((_, at) => states[at] === 'StateLeader')
+      const answers = await Promise.all(
+        this.#members.map(({ clientUrl }) => this.#probes.isLeader(clientUrl, this.token).catch(() => false)),
+      )
+      const leaders = this.#members.filter((_, at) => answers[at])
       const [leader] = leaders
       if (leader !== undefined && leaders.length === 1) return leader
       await sleep(POLL_MS)
@@ -166,9 +175,7 @@ export class BenchCluster {
   async waitUntilServing(): Promise<void> {
     const deadline = Date.now() + START_MS_MAX
     for (const member of this.#members) {
-      for (;;) {
-        const status = await put(`${member.clientUrl}/v2/keys/bench-ready`, 'yes').catch(() => 0)
-        if (status === 200 || status === 201) break
+      while (!(await this.#probes.isServing(member.clientUrl).catch(() => false))) {
         if (!member.isRunning) throw new Error(`${member.options.name} ended: ${member.errorOutput().slice(-2000)}`)
         if (Date.now() > deadline) {
           throw new Error(`${member.options.name} accepts no writes: ${member.errorOutput().slice(-2000)}`)
@@ -198,14 +205,5 @@ export class BenchCluster {
     const found = this.#members.find((one) => one === member)
     if (found === undefined) throw new Error(`${member.options.name} is no member of this cluster`)
     return found
-  }
-}
-
-async function fetchRaftState(member: BenchMember, token: string | undefined): Promise<string> {
-  try {
-    const { status, text } = await getText(`${member.clientUrl}/v2/stats/self`, token)
-    return status === 200 ? String(JSON.parse(text).state) : ''
-  } catch {
-    return ''
   }
 }

@@ -29,6 +29,14 @@ export interface Contender {
     options: MemberOptions,
     nodeArgs: readonly string[],
   ): { readonly file: string; readonly args: readonly string[] }
+  /** Missing if the server has the v2 API. */
+  readonly probes?: Probes
+}
+
+/** Questions to the member at a URL. */
+export interface Probes {
+  isServing(url: string): Promise<boolean>
+  isLeader(url: string, token: string | undefined): Promise<boolean>
 }
 
 /**
@@ -98,7 +106,8 @@ function etcdContender(): Contender {
   }
 }
 
-function commonFlags(options: MemberOptions): readonly string[] {
+/** The flags that muster and every version of etcd share. */
+export function commonFlags(options: MemberOptions): readonly string[] {
   return [
     `--name=${options.name}`,
     `--data-dir=${options.dataDir}`,

@@ -19,6 +19,11 @@ export function residentBytes(pid: number): number {
   return Number(pages) * PAGE_BYTES
 }
 
+/** Memory that only this process uses, and that the kernel cannot drop. Excludes the program's code and mapped files. */
+export function privateBytes(pid: number): number {
+  return Number(/^Private_Dirty:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) * 1024
+}
+
 /** Peak resident memory of one process in bytes. */
 export function peakResidentBytes(pid: number): number {
   return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024

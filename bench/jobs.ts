@@ -19,10 +19,12 @@ import { supervisorJob } from './rows/supervisor.ts'
 import { tokenJob, tokenRestartJob } from './rows/tokens.ts'
 import { transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
+import { v3Jobs } from './rows/v3.ts'
 import { watchJob } from './rows/watch.ts'
 
 /** All benchmark jobs. */
 export const JOBS: readonly (Job | DeploymentJob)[] = [
+  ...v3Jobs,
   ...requestJobs,
   watchJob,
   ttlJob,

@@ -2,11 +2,12 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isInstalled } from './contenders.ts'
+import { INSTANCES_PER_AGENT } from './fleet/spec.ts'
 import type { Workload } from './row.ts'
 
 /** The options of one benchmark run. */
 export interface BenchOptions {
-  /** The names of the servers to compare: `muster`, `etcd` or the path of a checkout. Goals are checked for the first one. */
+  /** The names of the servers to compare: `muster`, `etcd` or the path of a checkout. */
   readonly contenders: readonly string[]
   readonly rounds: number
   readonly workload: Workload
@@ -16,7 +17,7 @@ export interface BenchOptions {
   readonly jsonFile: string | undefined
 }
 
-export const FLEET_INSTANCES_GOAL = 100_000
+const FLEET_INSTANCES_DEFAULT_MAX = 100_000
 /**
  * The size of the fleet benchmark, in service instances per core. The agents run on the same machine as the members. With many more
  * instances, they starve each other of CPU and the benchmark produces no result.
@@ -28,11 +29,13 @@ export const FULL_WORKLOAD: Workload = {
   seconds: 5,
   warmUpSeconds: 3,
   // By then V8 has compiled the write path, and the heap has reached its steady size.
-  clusterWarmUpSeconds: 10,
+  clusterWarmUpSeconds: 25,
+  idleSeconds: 60,
   watchers: 1000,
   bulkKeys: 100_000,
   ttlKeys: 100,
-  fleetInstances: Math.min(FLEET_INSTANCES_GOAL, FLEET_INSTANCES_PER_CORE * availableParallelism()),
+  fleetInstances: Math.min(FLEET_INSTANCES_DEFAULT_MAX, FLEET_INSTANCES_PER_CORE * availableParallelism()),
+  instancesPerAgent: INSTANCES_PER_AGENT,
   fleetSeconds: 600,
   failovers: 2,
 }
@@ -42,10 +45,12 @@ const QUICK_WORKLOAD: Workload = {
   seconds: 1,
   warmUpSeconds: 1,
   clusterWarmUpSeconds: 1,
+  idleSeconds: 2,
   watchers: 100,
   bulkKeys: 2000,
   ttlKeys: 20,
   fleetInstances: 2000,
+  instancesPerAgent: INSTANCES_PER_AGENT,
   fleetSeconds: 60,
   failovers: 1,
 }
@@ -54,6 +59,7 @@ const ROUNDS_MAX = 1000
 const SECONDS_MAX = 600
 /** Each agent has a token, and a cluster holds at most 50,000 tokens. */
 const FLEET_THOUSANDS_MAX = 490
+const PER_AGENT_MAX = 100
 const FLEET_SECONDS_MAX = 86_400
 
 /** Printed for --help. */
@@ -62,6 +68,7 @@ export const HELP = `npm run bench -- [options]
   --rounds N        how often each server is measured, in turn; medians are shown (3)
   --seconds S       of load for one measurement (5)
   --fleet N         thousands of instances in the row fleet (15 for each core, up to 100)
+  --per-agent N     instances of each agent in that row; with more, there are fewer connections (10)
   --fleet-seconds S for which the fleet runs (600)
   --only a,b        only these rows; --list shows their names
   --against NAME    etcd, none, or the folder of another checkout of muster (etcd where it is on PATH, else none)
@@ -84,6 +91,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
       seconds: { type: 'string' },
       fleet: { type: 'string' },
       'fleet-seconds': { type: 'string' },
+      'per-agent': { type: 'string', default: String(INSTANCES_PER_AGENT) },
       only: { type: 'string' },
       against: { type: 'string' },
       subject: { type: 'string', default: 'muster' },
@@ -113,6 +121,7 @@ export function parseOptions(args: readonly string[], rowNames: readonly string[
       ...defaults,
       seconds,
       fleetInstances,
+      instancesPerAgent: parsePositiveInteger('--per-agent', values['per-agent'], PER_AGENT_MAX),
       fleetSeconds,
       warmUpSeconds: Math.min(defaults.warmUpSeconds, seconds),
     },

@@ -1,6 +1,5 @@
 /**
- * `node bench/render-delay.ts`: measures how long a change to a key takes to reach a file written by `muster render`. The goal is a median
- * of 100 ms.
+ * `node bench/render-delay.ts`: measures how long a change to a key takes to reach a file written by `muster render`.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,17 +1,10 @@
 /**
- * Types shared by the benchmarks, the runner and the results table. Each benchmark is a row of the table, with metrics and goals. A
+ * Types shared by the benchmarks, the runner and the results table. Each benchmark is a row of the table, with metrics. A
  * contender is one of the servers being compared, such as muster or etcd.
  */
 import type { BenchLogin } from './clients/requests.ts'
 import type { BenchCluster } from './cluster.ts'
 import type { Workspace } from './workspace.ts'
-
-/** A limit on the first contender's value, or on the ratio of its value to the other contender's. */
-export interface Goal {
-  readonly of: 'value' | 'ratio'
-  readonly bound: 'min' | 'max'
-  readonly limit: number
-}
 
 /** One metric of a benchmark. */
 export interface BenchMetric {
@@ -19,7 +12,6 @@ export interface BenchMetric {
   readonly id: string
   readonly label: string
   readonly digits: number
-  readonly goal?: Goal
 }
 
 /** One benchmark, shown as a row of the results table. */
@@ -51,10 +43,13 @@ export interface Workload {
   readonly warmUpSeconds: number
   /** How long a new cluster receives writes before its first benchmark. */
   readonly clusterWarmUpSeconds: number
+  /** How long a cluster is left alone, in the rows that measure it at rest. */
+  readonly idleSeconds: number
   readonly watchers: number
   readonly bulkKeys: number
   readonly ttlKeys: number
   readonly fleetInstances: number
+  readonly instancesPerAgent: number
   /** How long the fleet of simulated agents runs after all its service instances are registered. */
   readonly fleetSeconds: number
   /** How many times the leader is stopped in one round. */
@@ -81,8 +76,8 @@ export interface Job {
 }
 
 export interface DeploymentKind {
-  /** `keys` runs three members. `catalog` runs one server and compares with Consul instead of etcd. */
-  readonly api: 'keys' | 'catalog'
+  /** `keys` runs three members. `catalog` runs one server and compares with Consul instead of etcd. `v3` compares three members with today's etcd. */
+  readonly api: 'keys' | 'catalog' | 'v3'
   readonly hasTls: boolean
 }
 
@@ -93,6 +88,8 @@ export interface Deployment {
   readonly url: string
   readonly login?: BenchLogin | undefined
   readonly dns?: { readonly port: number; readonly domain: string } | undefined
+  /** Only in the comparison with today's etcd, whose clients use all members. */
+  readonly tls?: { readonly ca: string; readonly followerUrls: readonly string[] }
   /** Missing for Consul. */
   readonly cluster?: BenchCluster
   readonly pids: readonly number[]
@@ -112,9 +109,4 @@ export interface DeploymentJob {
   readonly deploymentKind: DeploymentKind
   /** @throws Error if a response is incorrect. */
   measure(context: DeploymentContext): Promise<MetricValues>
-}
-
-/** Formats a goal, such as `≥ 2x` or `≤ 50`. */
-export function formatGoal(goal: Goal): string {
-  return `${goal.bound === 'min' ? '≥' : '≤'} ${goal.limit}${goal.of === 'ratio' ? 'x' : ''}`
 }

@@ -69,12 +69,6 @@ function buildReport(): object {
       title: row.title,
       samples: Object.fromEntries(labels.map((label, at) => [label, runner.samplesOf(row.name)[at]])),
     })),
-    table: lines.map(({ row, metric, values, ratio, reached }) => ({
-      row,
-      measure: metric.id,
-      values,
-      ratio,
-      reached,
-    })),
+    table: lines.map(({ row, metric, values, ratio }) => ({ row, measure: metric.id, values, ratio })),
   }
 }

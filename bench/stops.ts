@@ -1,6 +1,5 @@
 /**
- * `node bench/stops.ts`: measures how long an agent takes from SIGTERM until it has deregistered its instances and exited. The goal is one
- * second.
+ * `node bench/stops.ts`: measures how long an agent takes from SIGTERM until it has deregistered its instances and exited.
  */
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'

@@ -1,10 +1,10 @@
 /**
- * Renders the results table: one line per metric, with the contenders (the servers being compared) side by side, their ratio and the goal.
+ * Renders the results table: one line per metric, with the contenders (the servers being compared) side by side, and their ratio.
  *
  * Values are medians over the rounds. The ratio is the median of the per-round ratios, because only measurements from the same round are
  * comparable.
  */
-import { type BenchMetric, type BenchRow, type BenchSample, formatGoal, type Goal } from './row.ts'
+import type { BenchMetric, BenchRow, BenchSample } from './row.ts'
 import { median } from './statistics.ts'
 
 /** Samples of one contender, in the order of the rounds. A round without a sample is undefined. */
@@ -19,8 +19,6 @@ export interface TableLine {
   readonly values: readonly number[]
   /** The first contender's value divided by the second's. NaN if there is only one contender, or no usable divisor. */
   readonly ratio: number
-  /** Whether the goal was reached. Undefined if there is no goal or no value to compare with it. */
-  readonly reached: boolean | undefined
 }
 
 /** Builds the table lines of one benchmark. `samples` has one element per contender. */
@@ -32,21 +30,13 @@ export function tableLinesOf(row: BenchRow, samples: readonly RoundSamples[]): r
     const ratio = median(
       ours.map((value, at) => value / (theirs[at] ?? Number.NaN)).filter((one) => Number.isFinite(one)),
     )
-    const { goal } = metric
-    return {
-      row: row.name,
-      title: row.title,
-      metric,
-      values,
-      ratio,
-      reached: isGoalReached(goal, values[0], ratio),
-    }
+    return { row: row.name, title: row.title, metric, values, ratio }
   })
 }
 
 /** The table in Markdown, aligned so that it reads well in a terminal too. */
 export function renderTable(labels: readonly string[], lines: readonly TableLine[]): string {
-  const header = ['row', 'work', 'measure', ...labels, ...(labels.length > 1 ? ['ratio'] : []), 'goal', '']
+  const header = ['row', 'work', 'measure', ...labels, ...(labels.length > 1 ? ['ratio'] : [])]
   const body = lines.map((line, at) => {
     const isFirst = lines[at - 1]?.row !== line.row
     return [
@@ -55,11 +45,9 @@ export function renderTable(labels: readonly string[], lines: readonly TableLine
       line.metric.label,
       ...line.values.map((value) => formatNumber(value, line.metric.digits)),
       ...(labels.length > 1 ? [formatNumber(line.ratio, 2)] : []),
-      line.metric.goal === undefined ? '' : formatGoal(line.metric.goal),
-      line.reached === undefined ? '' : line.reached ? 'yes' : 'no',
     ]
   })
-  const isNumber = (column: number) => column >= 3 && column < header.length - 2
+  const isNumber = (column: number) => column >= 3
   const widths = header.map((text, column) =>
     Math.max(3, text.length, ...body.map((cells) => cells[column]?.length ?? 0)),
   )
@@ -71,12 +59,6 @@ export function renderTable(labels: readonly string[], lines: readonly TableLine
   }
   const separatorRow = widths.map((width, column) => '-'.repeat(width - 1) + (isNumber(column) ? ':' : '-'))
   return [formatLine(header), `| ${separatorRow.join(' | ')} |`, ...body.map(formatLine)].join('\n')
-}
-
-function isGoalReached(goal: Goal | undefined, value: number | undefined, ratio: number): boolean | undefined {
-  const measured = goal?.of === 'ratio' ? ratio : value
-  if (goal === undefined || measured === undefined || Number.isNaN(measured)) return undefined
-  return goal.bound === 'min' ? measured >= goal.limit : measured <= goal.limit
 }
 
 function formatNumber(value: number, digits: number): string {

@@ -13,6 +13,7 @@ import { type Contender, isInstalled, withFlags } from '../contenders.ts'
 import type { Deployment, DeploymentKind } from '../row.ts'
 import { createToken, enableAuth } from '../rows/tokens.ts'
 import { createCertificates, startWithTls } from '../tls-cluster.ts'
+import { startV3Deployment } from '../v3/deployment.ts'
 import type { Workspace } from '../workspace.ts'
 import { fillCatalog, fillConsul, fillKeys } from './services.ts'
 
@@ -24,6 +25,7 @@ export async function startDeployment(
   contender: Contender,
   workspace: Workspace,
 ): Promise<Deployment | undefined> {
+  if (api === 'v3') return startV3Deployment(contender, workspace)
   const { label } = contender
   const isEtcd = label === 'etcd'
   if (api === 'catalog' && isEtcd) return isInstalled('consul') ? startConsulDeployment(hasTls, workspace) : undefined

@@ -42,18 +42,20 @@ class SimulatedInstance implements Renewable {
   /** Until this time a failed renewal is not counted, because the heartbeat may have raced with a health change. */
   ignoreMissesUntilMs = 0
   readonly #number: number
+  readonly #agent: string
 
-  constructor(number: number, instances: number) {
+  constructor(number: number, agent: number, instances: number) {
     this.#number = number
+    this.#agent = `machine-${agent}`
     this.service = serviceOf(number, instances)
-    this.id = `machine-${Math.floor(number / INSTANCES_PER_AGENT)}:service-${this.service}:8080`
+    this.id = `${this.#agent}:service-${this.service}:8080`
     this.drainPath = drainDirectory(SETTINGS.prefix, `service-${this.service}`)
     this.renewableKeys = this.keysForStatus('passing')
   }
 
   keysForStatus(status: InstanceStatus): readonly RegistrationKey[] {
     const name = `service-${this.service}`
-    const agent = `machine-${Math.floor(this.#number / INSTANCES_PER_AGENT)}`
+    const agent = this.#agent
     const host = `10.${this.#number >> 16}.${(this.#number >> 8) & 255}.${this.#number & 255}`
     const instance = makeInstance({
       name,
@@ -94,15 +96,16 @@ export class SimulatedAgent {
   readonly #disposables = new DisposableStack()
   #stream: TLSSocket | undefined
 
-  constructor(number: number, token: string, secureContext: SecureContext, { endpoints, instances }: FleetSpec) {
+  constructor(number: number, token: string, secureContext: SecureContext, spec: FleetSpec) {
+    const { endpoints, instances, instancesPerAgent = INSTANCES_PER_AGENT } = spec
     this.#options = { endpoints, lean: true }
     this.#transport = new RawTlsTransport(secureContext, token)
     this.#http = new Http(this.#options, () => this.#transport)
     this.#client = new Keys(this.#http, new Prefix(''))
     this.#store = createKeyStore(this.#client, requestTimeoutMs(SETTINGS.refreshMs))
     this.instances = Array.from(
-      { length: INSTANCES_PER_AGENT },
-      (_, at) => new SimulatedInstance(number * INSTANCES_PER_AGENT + at, instances),
+      { length: instancesPerAgent },
+      (_, at) => new SimulatedInstance(number * instancesPerAgent + at, number, instances),
     )
   }
 

@@ -4,7 +4,7 @@ import type { Contender } from '../contenders.ts'
 import { startWithTls, type TlsCluster } from '../tls-cluster.ts'
 import type { Workspace } from '../workspace.ts'
 
-export const MEMORY_BYTES = 2 ** 30
+const MEMORY_BYTES = 2 ** 30
 
 export interface SecureCluster extends TlsCluster {
   readonly dnsPorts: readonly number[]

@@ -15,6 +15,8 @@ export interface FleetSpec {
   readonly ca: string
   /** The number of instances in the whole fleet. */
   readonly instances: number
+  /** `INSTANCES_PER_AGENT` by default. With more, the same fleet has fewer connections. */
+  readonly instancesPerAgent?: number
   /** The number of this process's first agent, and a token for each of its agents. */
   readonly first: number
   readonly tokens: readonly string[]

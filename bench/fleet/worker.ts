@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import { createSecureContext } from 'node:tls'
 import { SimulatedAgent } from './agent.ts'
-import { type FleetSpec, type HealthChange, INSTANCES_PER_AGENT, type WorkerReport } from './spec.ts'
+import { type FleetSpec, type HealthChange, type WorkerReport } from './spec.ts'
 
 /** The number of agents that start concurrently. */
 const START_CONCURRENCY = 48
@@ -25,7 +25,7 @@ await Promise.all(
 )
 process.on('message', report)
 process.once('message', () =>
-  setInterval(changeOneInstance, 60_000 / (agents.length * INSTANCES_PER_AGENT * CHANGE_RATIO_PER_MINUTE)),
+  setInterval(changeOneInstance, 60_000 / (agents.flatMap(({ instances }) => instances).length * CHANGE_RATIO_PER_MINUTE)),
 )
 process.on('disconnect', () => process.exit())
 report()
@@ -47,7 +47,7 @@ async function changeOneInstance(): Promise<void> {
   if (recoveries.length >= CRITICAL_MAX)
     return void changes.push(await (recoveries.shift() as () => Promise<HealthChange>)())
   const agent = agents[Math.floor(Math.random() * agents.length)]
-  const instance = agent?.instances[Math.floor(Math.random() * INSTANCES_PER_AGENT)]
+  const instance = agent?.instances[Math.floor(Math.random() * agent.instances.length)]
   if (agent === undefined || instance === undefined || unhealthyInstances.has(instance)) return
   unhealthyInstances.add(instance)
   changes.push(await agent.toggleHealth(instance))

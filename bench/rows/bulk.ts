@@ -24,15 +24,9 @@ const LIST_REPETITIONS = 7
 const RESTART_MS_MAX = 60_000
 const RESTART_POLL_MS = 20
 const MEBIBYTE = 1024 * 1024
-const AT_MOST_ETCD = { of: 'ratio', bound: 'max', limit: 1 } as const
 
-function rowOf(
-  name: string,
-  title: string,
-  metric: Omit<BenchMetric, 'goal' | 'digits'>,
-  ...more: BenchMetric[]
-): BenchRow {
-  return { name, title, metrics: [{ ...metric, digits: 0, goal: AT_MOST_ETCD }, ...more] }
+function rowOf(name: string, title: string, metric: Omit<BenchMetric, 'digits'>, ...more: BenchMetric[]): BenchRow {
+  return { name, title, metrics: [{ ...metric, digits: 0 }, ...more] }
 }
 
 const ROWS = {

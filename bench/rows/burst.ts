@@ -37,7 +37,6 @@ export const burstJob: Job = {
         id: `${name}Ms`,
         label: `${name} ms`,
         digits: 0,
-        goal: { of: 'value', bound: 'max', limit: 2000 },
       })),
     },
   ],

@@ -26,12 +26,11 @@ export const catalogJob: Job = {
       title: "blocking queries of Consul's catalog",
       metrics: [
         { id: 'firstMs', label: 'the first question ms', digits: 0 },
-        { id: 'oneMs', label: 'one is woken, median ms', digits: 1, goal: { of: 'value', bound: 'max', limit: 100 } },
+        { id: 'oneMs', label: 'one is woken, median ms', digits: 1 },
         {
           id: 'oneWorstMs',
           label: 'one is woken, worst ms',
           digits: 1,
-          goal: { of: 'value', bound: 'max', limit: 100 },
         },
         { id: 'allMs', label: 'all are woken, the last ms', digits: 0 },
       ],

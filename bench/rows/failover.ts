@@ -21,12 +21,11 @@ const killRow: BenchRow = {
   name: 'kill9',
   title: 'kill -9 of the leader, writes through the others',
   metrics: [
-    { id: 'nextWriteMs', label: 'ms to the next write', digits: 0, goal: { of: 'ratio', bound: 'max', limit: 0.3 } },
+    { id: 'nextWriteMs', label: 'ms to the next write', digits: 0 },
     {
       id: 'failingMs',
       label: 'ms in which writes began that failed',
       digits: 0,
-      goal: { of: 'value', bound: 'max', limit: 500 },
     },
     { id: 'failed', label: 'failed writes of 200/s', digits: 0 },
     { id: 'longestMs', label: 'longest wait ms', digits: 0 },
@@ -37,8 +36,8 @@ const sigtermRow: BenchRow = {
   name: 'sigterm',
   title: 'SIGTERM of the leader, 500 writes/s through all',
   metrics: [
-    { id: 'failed', label: 'failed writes', digits: 0, goal: { of: 'value', bound: 'max', limit: 0 } },
-    { id: 'longestMs', label: 'longest wait ms', digits: 0, goal: { of: 'value', bound: 'max', limit: 50 } },
+    { id: 'failed', label: 'failed writes', digits: 0 },
+    { id: 'longestMs', label: 'longest wait ms', digits: 0 },
     { id: 'lost', label: 'writes to the leaving member, no answer', digits: 0 },
   ],
 }

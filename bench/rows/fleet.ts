@@ -12,10 +12,9 @@ import { resolveRegistrationOptions } from '../../src/catalog/settings.ts'
 import type { BenchCluster, BenchMember } from '../cluster.ts'
 import { cpuMicros, peakResidentBytes, residentBytes } from '../cpu.ts'
 import { FleetReaders } from '../fleet/readers.ts'
-import { MEMORY_BYTES, startSecureCluster } from '../fleet/secure-cluster.ts'
-import { callWorker, INSTANCES_PER_AGENT, INSTANCES_PER_SERVICE, type WorkerReport } from '../fleet/spec.ts'
-import { FLEET_INSTANCES_GOAL } from '../options.ts'
-import type { BenchMetric, BenchSample, Goal, Job, JobContext } from '../row.ts'
+import { startSecureCluster } from '../fleet/secure-cluster.ts'
+import { callWorker, INSTANCES_PER_SERVICE, type WorkerReport } from '../fleet/spec.ts'
+import type { BenchMetric, BenchSample, Job, JobContext } from '../row.ts'
 import { createToken, enableAuth, inBatches } from './tokens.ts'
 
 const WORKERS = 2
@@ -31,24 +30,21 @@ const PHASE_FRACTIONS = { warmUp: 0.05, steady: 0.4, memberDown: 0.02, betweenRe
 /** Time for the readers to receive the last changes. */
 const DELIVERY_MS = 2_000
 
-const atMost = (limit: number): { readonly goal: Goal } => ({ goal: { of: 'value', bound: 'max', limit } })
-const SIZE_METRIC: BenchMetric = {
-  id: 'instances',
-  label: 'instances',
-  digits: 0,
-  goal: { of: 'value', bound: 'min', limit: FLEET_INSTANCES_GOAL },
-}
+const SIZE_METRIC: BenchMetric = { id: 'instances', label: 'instances', digits: 0 }
 const STEADY_METRICS: readonly BenchMetric[] = [
-  { id: 'lost', label: 'instances lost', digits: 0, ...atMost(0) },
-  { id: 'cores', label: 'cores of all members', digits: 2, ...atMost(1) },
+  { id: 'lost', label: 'instances lost', digits: 0 },
+  { id: 'cores', label: 'cores of all members', digits: 2 },
+  { id: 'agentCores', label: 'cores of the simulated agents', digits: 2 },
   { id: 'cpuMicros', label: 'CPU us/instance and renewal', digits: 1 },
-  { id: 'p99Ms', label: 'a change reaches its reader, p99 ms', digits: 0, ...atMost(100) },
+  { id: 'p99Ms', label: 'a change reaches its reader, p99 ms', digits: 0 },
   { id: 'kbEach', label: 'kB/instance, beyond an empty member', digits: 1 },
-  { id: 'peakMib', label: 'peak MiB of a member', digits: 0, ...atMost(MEMORY_BYTES / 2 ** 20) },
+  { id: 'peakMib', label: 'peak MiB of a member', digits: 0 },
 ]
 const RESTART_METRICS: readonly BenchMetric[] = [
+  { id: 'restartsCores', label: 'cores of all members during restarts', digits: 2 },
+  { id: 'restartsAgentCores', label: 'cores of the simulated agents during restarts', digits: 2 },
   { id: 'restartsP99Ms', label: 'the same p99 during restarts', digits: 0 },
-  { id: 'busiestShare', label: 'share of agents at the busiest member', digits: 2, ...atMost(0.4) },
+  { id: 'busiestShare', label: 'share of agents at the busiest member', digits: 2 },
 ]
 
 export const fleetJobs: readonly Job[] = [
@@ -83,7 +79,7 @@ async function measure(
   )
   stack.defer(() => cluster.stop())
   const emptyBytes = Math.min(...cluster.pids.map(residentBytes))
-  const users = Array.from({ length: instances / INSTANCES_PER_AGENT }, (_, at) => `team-${at % USERS}`)
+  const users = Array.from({ length: instances / workload.instancesPerAgent }, (_, at) => `team-${at % USERS}`)
   const root = stack.use(await enableAuth(cluster, [...new Set(users)], '/services/*'))
   cluster.token = await createToken(root, 'root')
   const tokens = await inBatches(users, (user) => createToken(root, user))
@@ -100,6 +96,7 @@ async function measure(
       callWorker(worker, {
         ...connection,
         instances,
+        instancesPerAgent: workload.instancesPerAgent,
         first: at * agentsPerWorker,
         tokens: tokens.slice(at * agentsPerWorker, (at + 1) * agentsPerWorker),
       }),
@@ -121,18 +118,35 @@ async function measure(
   await collectReports()
 
   const fromMs = performance.now()
-  const cpuBefore = cpuMicros(cluster.pids)
-  await waitFraction(PHASE_FRACTIONS.steady)
-  const cores = (cpuMicros(cluster.pids) - cpuBefore) / 1000 / (performance.now() - fromMs)
+  // Members and agents share the machine, so each one's share shows which of them runs out of CPU.
+  let exitedMicros = 0
+  const coresDuring = async (phase: () => Promise<void>): Promise<readonly [members: number, agents: number]> => {
+    const members = () => exitedMicros + cpuMicros(cluster.pids)
+    const agents = () => cpuMicros(workers.map(({ pid }) => pid as number))
+    const before = { ms: performance.now(), members: members(), agents: agents() }
+    await phase()
+    const micros = (performance.now() - before.ms) * 1000
+    return [(members() - before.members) / micros, (agents() - before.agents) / micros]
+  }
+  const [cores, agentCores] = await coresDuring(() => waitFraction(PHASE_FRACTIONS.steady))
   const values: Record<string, number> = {
     instances,
     cores,
+    agentCores,
     cpuMicros: (cores * refreshMs * 1000) / instances,
     kbEach: (Math.max(...cluster.pids.map(peakResidentBytes)) - emptyBytes) / 1000 / instances,
     p99Ms: await p99Of(await collectReports()),
   }
-  const peaks = withRestarts ? await restartAll(cluster, waitFraction) : []
-  if (withRestarts) await sleep(Math.max(0, fromMs + workload.fleetSeconds * 1000 - performance.now()))
+  const peaks: number[] = []
+  if (withRestarts) {
+    const beforeStop = (pid: number): void => {
+      peaks.push(peakResidentBytes(pid))
+      exitedMicros += cpuMicros([pid])
+    }
+    const [restartsCores, restartsAgentCores] = await coresDuring(() => restartAll(cluster, waitFraction, beforeStop))
+    Object.assign(values, { restartsCores, restartsAgentCores })
+    await sleep(Math.max(0, fromMs + workload.fleetSeconds * 1000 - performance.now()))
+  }
 
   const last = await collectReports()
   if (withRestarts) Object.assign(values, { restartsP99Ms: await p99Of(last), busiestShare: busiestShareOf(last) })
@@ -148,11 +162,9 @@ async function measure(
   return { values, errors }
 }
 
-/** @returns The peak memory of each process that was stopped. */
-async function restartAll(cluster: BenchCluster, waitFraction: (fraction: number) => Promise<void>): Promise<number[]> {
-  const peaks: number[] = []
+async function restartAll(cluster: BenchCluster, waitFraction: (fraction: number) => Promise<void>, beforeStop: (pid: number) => void): Promise<void> {
   const restart = async (member: BenchMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> => {
-    peaks.push(peakResidentBytes(member.pid))
+    beforeStop(member.pid)
     await cluster.terminate(member, signal)
     await waitFraction(PHASE_FRACTIONS.memberDown)
     cluster.restart(member)
@@ -161,7 +173,6 @@ async function restartAll(cluster: BenchCluster, waitFraction: (fraction: number
   }
   await restart(await cluster.leader(), 'SIGKILL')
   for (const member of cluster.members) await restart(member, 'SIGTERM')
-  return peaks
 }
 
 function busiestShareOf(collectReports: readonly WorkerReport[]): number {

@@ -25,7 +25,7 @@ const POLL_INTERVAL_MS = 1_000
 
 const METRICS: readonly BenchMetric[] = [
   { id: 'cores', label: 'cores that all members may use', digits: 2 },
-  { id: 'backSeconds', label: 'seconds until all are back', digits: 0, goal: { of: 'value', bound: 'max', limit: 30 } },
+  { id: 'backSeconds', label: 'seconds until all are back', digits: 0 },
   { id: 'connections', label: 'new connections of an agent', digits: 1 },
   { id: 'requests', label: 'requests of an agent', digits: 1 },
   { id: 'lost', label: 'instances that were unlisted for a time', digits: 0 },

@@ -7,7 +7,7 @@ import { cpuMicros, writtenBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import { formOf, randomValue } from '../requests.ts'
-import type { BenchMetric, BenchRow, BenchSample, Goal, Job, JobContext } from '../row.ts'
+import type { BenchMetric, BenchRow, BenchSample, Job, JobContext } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
 const VALUE_BYTES = 256
@@ -25,10 +25,8 @@ interface RequestCase {
   readonly target: 'leader' | 'follower'
   readonly query: string
   readonly loadOverrides?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes' | 'form'>>
-  readonly goals: Readonly<Partial<Record<'rate' | 'cpu' | 'p50' | 'p99' | 'written', number>>>
 }
 
-const HALF = 0.5
 const PUT_64: RequestCase = {
   name: 'put64',
   title: 'PUT, 64 connections',
@@ -36,7 +34,6 @@ const PUT_64: RequestCase = {
   connections: 64,
   target: 'leader',
   query: '',
-  goals: { rate: 2, p99: 1, cpu: HALF },
 }
 const REFRESH_64: RequestCase = {
   ...PUT_64,
@@ -44,7 +41,6 @@ const REFRESH_64: RequestCase = {
   title: 'TTL refresh through a follower, 64',
   target: 'follower',
   loadOverrides: { form: `ttl=${TTL_SECONDS}&refresh=true&prevExist=true` },
-  goals: { rate: 2 },
 }
 const CASES: readonly RequestCase[] = [
   PUT_64,
@@ -55,7 +51,6 @@ const CASES: readonly RequestCase[] = [
     connections: 256,
     target: 'leader',
     query: '',
-    goals: { rate: 2, cpu: HALF },
   },
   {
     name: 'put1',
@@ -64,7 +59,6 @@ const CASES: readonly RequestCase[] = [
     connections: 1,
     target: 'leader',
     query: '',
-    goals: { p50: 0.8, p99: 1, cpu: HALF },
   },
   {
     name: 'putfollower64',
@@ -73,7 +67,6 @@ const CASES: readonly RequestCase[] = [
     connections: 64,
     target: 'follower',
     query: '',
-    goals: { rate: 2 },
   },
   REFRESH_64,
   { ...REFRESH_64, name: 'refresh1000', title: 'TTL refresh through a follower, 1,000', connections: 1000 },
@@ -84,7 +77,6 @@ const CASES: readonly RequestCase[] = [
     connections: 64,
     target: 'leader',
     query: '',
-    goals: { rate: 1.5, cpu: 0.6 },
   },
   {
     name: 'get256',
@@ -93,7 +85,6 @@ const CASES: readonly RequestCase[] = [
     connections: 256,
     target: 'leader',
     query: '',
-    goals: { rate: 1.5, cpu: 0.6 },
   },
   {
     name: 'getnew64',
@@ -103,7 +94,6 @@ const CASES: readonly RequestCase[] = [
     target: 'leader',
     query: '',
     loadOverrides: { closes: true },
-    goals: { rate: 1 },
   },
   {
     name: 'mixed64',
@@ -112,7 +102,6 @@ const CASES: readonly RequestCase[] = [
     connections: 64,
     target: 'leader',
     query: '',
-    goals: { rate: 1.5, p99: 0.8 },
   },
   {
     name: 'qget64',
@@ -121,7 +110,6 @@ const CASES: readonly RequestCase[] = [
     connections: 64,
     target: 'leader',
     query: '?quorum=true',
-    goals: { rate: 3 },
   },
 ]
 
@@ -131,14 +119,12 @@ const LONG_VALUE_CASES: readonly RequestCase[] = [
     name: 'put4k',
     title: 'PUT of 4 KiB, 64',
     loadOverrides: { valueBytes: 4096, keys: LONG_VALUE_KEYS },
-    goals: { rate: 1.5, p99: 1, written: 4 },
   },
   {
     ...PUT_64,
     name: 'put4knew',
     title: 'PUT of 4 KiB to new keys, 64',
     loadOverrides: { valueBytes: 4096, keys: 0 },
-    goals: { written: 4 },
   },
   {
     ...PUT_64,
@@ -146,7 +132,6 @@ const LONG_VALUE_CASES: readonly RequestCase[] = [
     title: 'PUT of 32 KiB, 16',
     connections: 16,
     loadOverrides: { valueBytes: 32_768, keys: LONG_VALUE_KEYS },
-    goals: { rate: 1, p99: 2 },
   },
 ]
 
@@ -163,10 +148,7 @@ export const longValueJobs: readonly Job[] = LONG_VALUE_CASES.map((requestCase) 
 export const requestJobs: readonly Job[] = CASES.map((requestCase) => jobOf(requestCase, false))
 
 /** Measures the first seconds of a cluster, while V8 is still compiling and the heap is still growing. */
-export const coldStartJob: Job = jobOf(
-  { ...PUT_64, name: 'putfresh64', title: 'PUT just after the start, 64', goals: {} },
-  true,
-)
+export const coldStartJob: Job = jobOf({ ...PUT_64, name: 'putfresh64', title: 'PUT just after the start, 64' }, true)
 
 /** Writes to a new cluster for a while, so that benchmarks measure its steady state. */
 export async function warmUpCluster(cluster: BenchCluster, workspace: Workspace, seconds: number): Promise<void> {
@@ -231,25 +213,15 @@ async function fillKeys(workspace: Workspace, { url, keys, form }: LoadSpec): Pr
   await runLoad(workspace, form === undefined ? spec : { ...spec, form: formOf(randomValue(VALUE_BYTES), TTL_SECONDS) })
 }
 
-function metricsOf({ goals, loadOverrides }: RequestCase): readonly BenchMetric[] {
-  const written: BenchMetric = {
-    id: 'writtenShare',
-    label: 'bytes written/byte',
-    digits: 2,
-    ...(goals.written === undefined ? {} : { goal: { of: 'value', bound: 'max', limit: goals.written } }),
-  }
+function metricsOf({ loadOverrides }: RequestCase): readonly BenchMetric[] {
+  const written = { id: 'writtenShare', label: 'bytes written/byte', digits: 2 }
   return [
-    { id: 'rate', label: 'operations/s', digits: 0, ...ratioGoal(goals.rate, 'min') },
-    { id: 'p50Ms', label: 'p50 ms', digits: 2, ...ratioGoal(goals.p50, 'max') },
-    { id: 'p99Ms', label: 'p99 ms', digits: 2, ...ratioGoal(goals.p99, 'max') },
+    { id: 'rate', label: 'operations/s', digits: 0 },
+    { id: 'p50Ms', label: 'p50 ms', digits: 2 },
+    { id: 'p99Ms', label: 'p99 ms', digits: 2 },
     { id: 'p999Ms', label: 'p99.9 ms', digits: 2 },
-    { id: 'cpuMicros', label: 'CPU us/operation', digits: 1, ...ratioGoal(goals.cpu, 'max') },
+    { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 },
     { id: 'leaderCpuMicros', label: 'of which the leader', digits: 1 },
     ...(loadOverrides?.valueBytes === undefined ? [] : [written]),
   ]
-}
-
-/** A goal for the ratio, to be spread into a `BenchMetric`. */
-export function ratioGoal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
-  return limit === undefined ? {} : { goal: { of: 'ratio', bound, limit } }
 }

@@ -29,7 +29,6 @@ const growthMetric = (id: string, what: string): BenchMetric => ({
   id,
   label: `${what} per copy, against a quarter of the copies`,
   digits: 2,
-  goal: { of: 'value', bound: 'max', limit: 1.5 },
 })
 
 export const rolloutJob: Job = {

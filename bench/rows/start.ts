@@ -10,9 +10,7 @@ const STARTS = 3
 const row: BenchRow = {
   name: 'start',
   title: 'one member without data',
-  metrics: [
-    { id: 'startMs', label: 'ms to the first write', digits: 0, goal: { of: 'ratio', bound: 'max', limit: 1 } },
-  ],
+  metrics: [{ id: 'startMs', label: 'ms to the first write', digits: 0 }],
 }
 
 export const startJob: Job = { rows: [row], needsOwnCluster: false, run }

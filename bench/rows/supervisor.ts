@@ -29,8 +29,8 @@ export const supervisorJob: Job = {
       name: 'run',
       title: 'muster run beside its program',
       metrics: [
-        { id: 'privateMiB', label: 'private MiB', digits: 1, goal: { of: 'value', bound: 'max', limit: 35 } },
-        { id: 'connections', label: 'connections', digits: 0, goal: { of: 'value', bound: 'max', limit: 2 } },
+        { id: 'privateMiB', label: 'private MiB', digits: 1 },
+        { id: 'connections', label: 'connections', digits: 0 },
         { id: 'cpuMs', label: 'CPU ms/s', digits: 1 },
       ],
     },

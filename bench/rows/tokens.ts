@@ -34,7 +34,7 @@ export const tokenJob: Job = {
     {
       name: 'token',
       title: 'a request with a token',
-      metrics: [cpuRatioMetric('getShare', "a guest's GET", 1.1), cpuRatioMetric('putShare', "a guest's PUT", 1.1)],
+      metrics: [cpuRatioMetric('getShare', "a guest's GET"), cpuRatioMetric('putShare', "a guest's PUT")],
     },
   ],
   needsOwnCluster: true,
@@ -63,7 +63,7 @@ export const tokenRestartJob: Job = {
       name: 'tokens5000',
       title: '5,000 tokens through a restart of all members',
       metrics: [
-        { id: 'lost', label: 'registrations lost', digits: 0, goal: { of: 'value', bound: 'max', limit: 0 } },
+        { id: 'lost', label: 'registrations lost', digits: 0 },
         { id: 'renewedMs', label: 'ms from the kill until all have renewed', digits: 0 },
         { id: 'cpuMicros', label: "members' CPU us/client until then", digits: 0 },
       ],

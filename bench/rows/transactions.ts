@@ -36,11 +36,7 @@ export const transactionJob: Job = {
     {
       name: 'txn100',
       title: 'a transaction of 100 sets',
-      metrics: [
-        CPU_METRIC,
-        cpuRatioMetric('cpuShare', '100 PUTs', 0.2),
-        cpuRatioMetric('busyShare', '100 PUTs of put64', 0.2),
-      ],
+      metrics: [CPU_METRIC, cpuRatioMetric('cpuShare', '100 PUTs'), cpuRatioMetric('busyShare', '100 PUTs of put64')],
     },
   ],
   needsOwnCluster: true,
@@ -63,8 +59,8 @@ export const transactionJob: Job = {
     }),
 }
 
-export function cpuRatioMetric(id: string, baseline: string, limit: number): BenchMetric {
-  return { id, label: `CPU, as a share of ${baseline}`, digits: 2, goal: { of: 'value', bound: 'max', limit } }
+export function cpuRatioMetric(id: string, baseline: string): BenchMetric {
+  return { id, label: `CPU, as a share of ${baseline}`, digits: 2 }
 }
 
 async function withCluster<T>(

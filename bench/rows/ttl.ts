@@ -22,7 +22,7 @@ const row: BenchRow = {
   name: 'ttl',
   title: 'TTL lateness',
   metrics: [
-    { id: 'p50Ms', label: 'p50 ms', digits: 0, goal: { of: 'value', bound: 'max', limit: 50 } },
+    { id: 'p50Ms', label: 'p50 ms', digits: 0 },
     { id: 'maxMs', label: 'worst ms', digits: 0 },
   ],
 }

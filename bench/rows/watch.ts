@@ -14,7 +14,7 @@ const row: BenchRow = {
   name: 'watch',
   title: '1,000 streaming watchers, one key',
   metrics: [
-    { id: 'rate', label: 'events/s', digits: 0, goal: { of: 'ratio', bound: 'min', limit: 3 } },
+    { id: 'rate', label: 'events/s', digits: 0 },
     { id: 'cpuMicros', label: 'CPU us/event', digits: 2 },
     { id: 'clientShare', label: 'share of a core used by the watchers', digits: 2 },
   ],
