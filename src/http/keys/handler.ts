@@ -23,6 +23,7 @@ import { applyValueLimit, exceededKeyLimit } from './key-limits.ts'
 import { isSmallListing, listingText, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
 import { parseKeysRequest } from './parse.ts'
+import { RefreshPacer } from './refresh-pacer.ts'
 import type { BufferedResponse, LongLivedResponse } from './responses.ts'
 import {
   deniedResponse,
@@ -56,12 +57,14 @@ interface KeysExchange<C = RoutedClient | FastPathClient> {
 }
 
 type ValidRequest = ReadRequest | WriteRequest | WatchKeyRequest
+type WriteOutcome = ClusterWriteResult | AccessDenial
 
 export class KeysHandler {
   readonly watches: Watches
   readonly #context: RouteContext
   readonly #listingLimit: SharedLimit
   readonly #tinyListings: TinyListings
+  readonly #refreshes = new RefreshPacer()
 
   constructor(context: RouteContext) {
     this.#context = context
@@ -209,14 +212,24 @@ export class KeysHandler {
   }
 
   #write(exchange: KeysExchange, { command, noValueOnSuccess }: WriteRequest): void {
-    this.#inFlight<ClusterWriteResult | AccessDenial>(
+    const write = (done: (outcome: WriteOutcome) => void): void => exchange.permit.write(command, done)
+    const isRefresh = 'refresh' in command && command.refresh
+    this.#inFlight<WriteOutcome>(
       exchange,
-      (done) => exchange.permit.write(command, done),
+      isRefresh
+        ? (done) => this.#refreshes.add(exchange.client.socket, this.#ttlLeftMs(command.path), write, done)
+        : write,
       (outcome) => this.#respondToWrite(exchange, outcome, noValueOnSuccess),
     )
   }
 
-  #respondToWrite(exchange: KeysExchange, outcome: ClusterWriteResult | AccessDenial, hasNoValue: boolean): void {
+  /** 0 or less if the key is missing or has no TTL. */
+  #ttlLeftMs(path: string): number {
+    const { member } = this.#context
+    return (member.store.tree.find(path)?.deadlineMs ?? 0) - member.clockNowMs()
+  }
+
+  #respondToWrite(exchange: KeysExchange, outcome: WriteOutcome, hasNoValue: boolean): void {
     const { member, meter } = this.#context
     const { client } = exchange
     if (!outcome.ok) {

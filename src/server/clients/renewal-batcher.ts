@@ -7,30 +7,29 @@
 import assert from 'node:assert'
 import { ErrorCode } from '../../api.ts'
 import type { ClusterRenewResult } from '../../http/ports.ts'
+import { Batcher } from '../../platform/batcher.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
 import { failure } from '../../store/commands/outcome.ts'
 import type { OverloadDetector } from '../health/overload.ts'
 
-/**
- * A renewal waits for a fraction of its TTL, within these bounds. The delay counts from the previous batch, so an idle member proposes at
- * once.
- */
+/** A renewal waits for a fraction of its TTL, within these bounds. */
 const BATCH_DELAY_MS = { min: 100, max: 300, ttlFraction: 1 / 100 } as const
 /** A batch with this many characters of paths is proposed at once, so that applying it blocks the event loop for only a few milliseconds. */
 const BATCH_CHARS_MAX = 64 * 1024
 
 type RenewCallback = (result: ClusterRenewResult) => void
 
+interface PendingRenewal {
+  readonly renewal: Renewal
+  readonly done: RenewCallback
+}
+
 export class RenewalBatcher {
   readonly #replica: Pick<Replica, 'write'>
   readonly #overload: OverloadDetector | undefined
-  #batch: { readonly renewal: Renewal; readonly done: RenewCallback }[] = []
+  readonly #batcher = new Batcher<PendingRenewal>((batch) => this.#propose(batch))
   #chars = 0
-  #lastProposedMs = Number.NEGATIVE_INFINITY
-  /** When the most urgent pending renewal must be proposed. */
-  #dueMs = Number.POSITIVE_INFINITY
-  #timer: NodeJS.Timeout | undefined
 
   constructor(replica: Pick<Replica, 'write'>, overload?: OverloadDetector) {
     this.#overload = overload
@@ -39,28 +38,16 @@ export class RenewalBatcher {
 
   /** `done` is called once, when the entry is applied here or has failed. */
   add(renewal: Renewal, done: RenewCallback): void {
-    this.#batch.push({ renewal, done })
     for (const path of renewal.paths) this.#chars += path.length
     const delayMs = Math.min(
       BATCH_DELAY_MS.max,
       Math.max(BATCH_DELAY_MS.min, renewal.ttl.ms * BATCH_DELAY_MS.ttlFraction),
     )
-    const dueMs = this.#lastProposedMs + delayMs
-    const waitMs = dueMs - performance.now()
-    if (waitMs <= 0 || this.#chars >= BATCH_CHARS_MAX) return this.#propose()
-    if (dueMs >= this.#dueMs) return
-    this.#dueMs = dueMs
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#propose(), waitMs).unref()
+    this.#batcher.add({ renewal, done }, this.#chars >= BATCH_CHARS_MAX ? 0 : delayMs)
   }
 
-  #propose(): void {
-    const batch = this.#batch
-    this.#batch = []
+  #propose(batch: readonly PendingRenewal[]): void {
     this.#chars = 0
-    clearTimeout(this.#timer)
-    this.#lastProposedMs = performance.now()
-    this.#dueMs = Number.POSITIVE_INFINITY
     const onCompleted = this.#overload?.trackRenewalBatch()
     this.#replica.write({ kind: 'renew', renewals: batch.map(({ renewal }) => renewal) }, (result) => {
       onCompleted?.()

@@ -115,6 +115,7 @@ export class SimStore extends FakeMember {
         const key = decodeURIComponent(path.slice('/v2/keys'.length))
         if (!may({ key, write: method !== 'GET' && method !== 'HEAD' })) throw unauthorizedError()
         const client = {
+          socket: {},
           reply: (whole) => sendResponse(response, whole),
           stream: (write) => write(response),
           fail: (error) => Promise.reject(error),
