@@ -5,11 +5,11 @@
  * one request to the leader does. Reads that arrive during a round wait for the next. `roles.ts` drops reads when the leader changes, and
  * the replica waits until the index is applied.
  */
-import { majorityIndex } from './membership.ts'
+import { isVoter, majority, majorityIndex } from './membership.ts'
 import type { ReadIndex, ReadIndexReply } from './message.ts'
 import type { RaftState } from './state.ts'
 import { hasCommittedInTerm } from './state.ts'
-import type { Index } from './types.ts'
+import type { Index, MemberId } from './types.ts'
 
 /** Queues a local read. Drops it immediately if there is no leader, or too many reads are waiting. */
 export function addRead(state: RaftState, context: number): void {
@@ -49,11 +49,14 @@ export function finishReadRoundIfConfirmed(state: RaftState): void {
   if (majorityIndex(confirmedRounds) >= reads.round) finishReadRound(state)
 }
 
-/** Leader: queues a follower's request, replacing its earlier one. A repeat of a request in the current round is ignored. */
+/**
+ * Leader: answers a follower's request, or queues it in place of its earlier one. A repeat of a request in the current round is ignored.
+ */
 export function onReadIndex(state: RaftState, message: ReadIndex): void {
   const { reads } = state
   const { from, round } = message
   if (!state.progress.has(from)) return
+  if (confirmsLeadership(state, message)) return reply(state, from, round, state.log.commitIndex)
   if (reads.inFlightFollowerRequests.some((request) => request.from === from && request.round === round)) return
   reads.followerRequests = reads.followerRequests.filter((request) => request.from !== from)
   reads.followerRequests.push({ from, round })
@@ -87,21 +90,26 @@ export function onReadIndexReply(state: RaftState, message: ReadIndexReply): voi
   if (message.round === state.reads.round) releaseReads(state, message.index)
 }
 
+/**
+ * A request shows what a reply to a heartbeat would: its sender was still in this term after its reads began. If the sender and the leader
+ * are a majority, as in a cluster of three, no round is needed.
+ */
+function confirmsLeadership(state: RaftState, { from, term }: ReadIndex): boolean {
+  const { membership } = state
+  const confirming = Number(isVoter(membership, state.id)) + Number(isVoter(membership, from))
+  return term === state.term && confirming >= majority(membership.voters.length) && hasCommittedInTerm(state)
+}
+
+function reply(state: RaftState, to: MemberId, round: number, index: Index): void {
+  // The follower's reads wait until it has applied this index, so it needs the commit index now.
+  const follower = state.progress.get(to)
+  if (follower !== undefined) follower.commitDue = true
+  state.messages.push({ kind: 'readIndexReply', from: state.id, to, term: state.term, round, index })
+}
+
 function finishReadRound(state: RaftState): void {
   const { reads } = state
-  for (const { from, round } of reads.inFlightFollowerRequests) {
-    // The follower's reads wait until it has applied this index, so it needs the commit index now.
-    const follower = state.progress.get(from)
-    if (follower !== undefined) follower.commitDue = true
-    state.messages.push({
-      kind: 'readIndexReply',
-      from: state.id,
-      to: from,
-      term: state.term,
-      round,
-      index: reads.roundIndex,
-    })
-  }
+  for (const { from, round } of reads.inFlightFollowerRequests) reply(state, from, round, reads.roundIndex)
   reads.inFlightFollowerRequests = []
   releaseReads(state, reads.roundIndex)
 }

@@ -32,7 +32,7 @@ export class ContactChecker implements Checker {
   readonly name = 'contact'
   readonly #lonelyMsMax: number
   readonly #offices = new Map<WatchedMember, Office>()
-  /** When each member last answered a heartbeat. */
+  /** When each member last answered a heartbeat, or asked its leader for a read. Either shows that it still follows. */
   readonly #answeredMs = new Map<MemberId, number>()
   /** When a leader last counted by so many voters. */
   readonly #sizesMs = new Map<number, number>()
@@ -42,7 +42,7 @@ export class ContactChecker implements Checker {
   }
 
   sent(member: WatchedMember, message: Message, nowMs: number): void {
-    if (message.kind === 'heartbeatReply') this.#answeredMs.set(member.id, nowMs)
+    if (message.kind === 'heartbeatReply' || message.kind === 'readIndex') this.#answeredMs.set(member.id, nowMs)
     // Those for reads come between the regular ones, and nobody is suspected for them.
     if (message.kind === 'heartbeat' && message.readRound === 0) this.#offices.get(member)?.asked.push(message.to)
   }
