@@ -40,6 +40,9 @@ import { ThrottledLog } from './throttled-log.ts'
 import type { PeerTransport } from './transport.ts'
 import { serveVitals, type VitalsHandlers } from './vitals.ts'
 
+/** Members exchange their vitals every 5 s. With the default of Node.js, each exchange would need a new TLS handshake. */
+const IDLE_CONNECTION_MS_MAX = 15_000
+
 export interface PeerServerOptions extends PeerOptions, HandshakeMembership {
   /** Holds the traffic counters, and dials back members that dialled us. */
   readonly transport: PeerTransport
@@ -162,6 +165,7 @@ export class PeerServer {
     const http = {
       headersTimeout: limits.headersTimeoutMs,
       connectionsCheckingInterval: limits.headersTimeoutMs,
+      keepAliveTimeout: IDLE_CONNECTION_MS_MAX,
       // A snapshot may take long. `snapshotIdleMs` limits it instead.
       requestTimeout: 0,
     }
