@@ -37,6 +37,8 @@ const WireKind = {
 const ENVELOPE_PREFIX_BYTES = 4
 const PREFIX_BYTES = FRAME_PREFIX_BYTES + ENVELOPE_PREFIX_BYTES
 const MEMBERS_MAX = 10_000
+/** From this protocol version on, a heartbeat ends with `replicatedIndex`. */
+const REPLICATED_INDEX_PROTOCOL = 4
 
 const packr = new Packr({ useRecords: false })
 
@@ -58,8 +60,12 @@ export class FrameEncoder {
   readonly #items: (readonly (Entry | Proposal)[])[] = []
   readonly #sections: EntrySection[] = []
 
-  /** Encodes messages for one peer. They must not include an `installSnapshot`, which has its own stream. */
-  encode(messages: readonly Message[]): Frame {
+  /**
+   * Encodes messages for one peer. They must not include an `installSnapshot`, which has its own stream.
+   *
+   * @param protocol The newest version that the peer is known to speak.
+   */
+  encode(messages: readonly Message[], protocol = REPLICATED_INDEX_PROTOCOL): Frame {
     const envelope: unknown[] = []
     const parts: Buffer[] = []
     let bytes = 0
@@ -87,7 +93,7 @@ export class FrameEncoder {
         bytes += section.bytes.length
         envelope.push([WireKind.propose, message.term, section.origins, section.count, section.bytes.length])
       } else {
-        envelope.push(toWire(message))
+        envelope.push(toWire(message, protocol))
       }
     }
     const header = packr.pack(envelope, RESERVE_START_SPACE | PREFIX_BYTES)
@@ -129,7 +135,7 @@ const NO_ENTRIES: EntrySection = { count: 0, origins: [], bytes: EMPTY }
 
 type MessageWithoutEntries = Exclude<Message, { kind: 'append' } | { kind: 'propose' }>
 
-function toWire(message: MessageWithoutEntries): unknown[] {
+function toWire(message: MessageWithoutEntries, protocol: number): unknown[] {
   switch (message.kind) {
     case 'preVote':
       return [WireKind.preVote, message.term, message.lastIndex, message.lastTerm]
@@ -148,8 +154,11 @@ function toWire(message: MessageWithoutEntries): unknown[] {
         message.hintIndex,
         message.hintTerm,
       ]
-    case 'heartbeat':
-      return [WireKind.heartbeat, message.term, message.commitIndex, message.readRound, message.stampMs]
+    case 'heartbeat': {
+      const fields = [WireKind.heartbeat, message.term, message.commitIndex, message.readRound, message.stampMs]
+      if (protocol >= REPLICATED_INDEX_PROTOCOL) fields.push(message.replicatedIndex)
+      return fields
+    }
     case 'heartbeatReply':
       return [WireKind.heartbeatReply, message.term, message.readRound]
     case 'readIndex':
@@ -290,11 +299,12 @@ class FrameReader {
         return { kind: 'appendReply', from, to, term, rejected, matchIndex, hintIndex, hintTerm }
       }
       case WireKind.heartbeat: {
-        checkFieldCount(fields, 5, 'heartbeat')
+        if (fields.length !== 5) checkFieldCount(fields, 6, 'heartbeat')
         const commitIndex = readUint(fields[2], 'heartbeat.commitIndex')
         const readRound = readUint(fields[3], 'heartbeat.readRound')
         const stampMs = readUint(fields[4], 'heartbeat.stampMs')
-        return { kind: 'heartbeat', from, to, term, commitIndex, readRound, stampMs }
+        const replicatedIndex = fields.length === 5 ? 0 : readUint(fields[5], 'heartbeat.replicatedIndex')
+        return { kind: 'heartbeat', from, to, term, commitIndex, readRound, stampMs, replicatedIndex }
       }
       case WireKind.heartbeatReply:
         checkFieldCount(fields, 3, 'heartbeatReply')

@@ -154,7 +154,7 @@ export class RemotePeer {
 
   #sendOrSplit(messages: readonly Message[], encoder: FrameEncoder): void {
     const { frameBytesMax } = this.#options.limits
-    const frame = encoder.encode(messages)
+    const frame = encoder.encode(messages, this.#agreedLevel)
     if (frame.bytes <= frameBytesMax) {
       this.#send(frame, messages)
     } else if (messages.length > 1) {

@@ -86,6 +86,7 @@ export function onAppend(state: RaftState, message: Append): void {
 /** Updates the commit index and the replicated clock (the leader's time, by which keys expire), and replies without waiting for the disk. */
 export function onHeartbeat(state: RaftState, message: Heartbeat): void {
   adoptLeaderClock(state, message.stampMs)
+  state.announcedReplicatedIndex = message.replicatedIndex
   // Capped at our last index. The leader's commit index can be higher only if this member's disk lost entries that it had acknowledged.
   state.log.commitTo(Math.min(message.commitIndex, state.log.lastIndex))
   state.messages.push({

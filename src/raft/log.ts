@@ -136,10 +136,11 @@ export class RaftLog {
   }
 
   /**
-   * Whether the leader's entry at `prevIndex`, or any of `entries`, differs from an entry that is committed here. Compacted entries cannot
-   * be compared.
+   * Whether the leader's entry at `prevIndex`, or any of `entries`, differs from an entry that is committed here. Of a compacted entry it
+   * is only known that its term is not above that of the compaction point.
    */
   conflictsWithCommitted(prevIndex: Index, prevTerm: Term, entries: readonly Entry[]): boolean {
+    if (prevIndex + entries.length < this.#compactIndex) return (entries.at(-1)?.term ?? prevTerm) > this.#compactTerm
     const from = Math.max(prevIndex, this.#compactIndex)
     const to = Math.min(prevIndex + entries.length, this.#commitIndex)
     for (let index = from; index <= to; index++) {

@@ -75,6 +75,8 @@ export interface Heartbeat extends Header {
   readonly readRound: number
   /** The leader's replicated clock (the cluster's time, by which keys expire), in whole milliseconds. */
   readonly stampMs: number
+  /** Every member has the log up to here on its disk. 0 if the leader does not know. */
+  readonly replicatedIndex: Index
 }
 
 /** Confirms only that the sender still follows the leader in this term, so it needs no sync. */

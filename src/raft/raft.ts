@@ -29,19 +29,13 @@ import { isMember } from './membership.ts'
 import type { Message } from './message.ts'
 import { addRead } from './reads.ts'
 import type { EarlyReady, Ready } from './ready.ts'
+import { replicatedIndex } from './replication.ts'
 import type { LogConflict, PersistedRaftState, RaftState } from './state.ts'
-import {
-  changedHardState,
-  changedRoleView,
-  checkInvariants,
-  createState,
-  currentTimestampMs,
-  snapshotMetaAt,
-} from './state.ts'
+import { changedHardState, changedRoleView, checkInvariants, createState, currentTimestampMs } from './state.ts'
 import type { RaftStatus } from './status.ts'
 import { statusOf } from './status.ts'
 import { handleEarlierTerm, handleLaterTerm } from './terms.ts'
-import type { Entry, Index, MemberId, Membership, MembershipChange, Proposal, SnapshotMeta, Term } from './types.ts'
+import type { Entry, Index, MemberId, Membership, MembershipChange, Proposal, Term } from './types.ts'
 
 export type { ProposeResult } from './leader.ts'
 export type { LogConflict, PersistedRaftState } from './state.ts'
@@ -91,6 +85,11 @@ export class Raft {
     return retainAfterIndex(this.#state)
   }
 
+  /** Every member has the log up to here, so no leader will have to send those entries again. */
+  get replicatedIndex(): Index {
+    return replicatedIndex(this.#state)
+  }
+
   /** On a leader: a voter whose disk has lost entries that it had acknowledged. Undefined if none is known. */
   get voterWithDataLoss(): MemberId | undefined {
     return this.#state.voterWithDataLoss
@@ -105,6 +104,13 @@ export class Raft {
   /** Whether a follower has not been sent the commit index yet. It is sent at the next tick, or earlier after `broadcastCommit`. */
   get hasUnsentCommit(): boolean {
     return this.#state.hasUnsentCommit
+  }
+
+  /** Whether no timeout can fire and no message is due for a heartbeat interval, so that its ticks may come all at once. */
+  get isIdle(): boolean {
+    const { role, log, config, membership, heartbeatElapsed, electionElapsed } = this.#state
+    if (!this.hasEarlyReady || log.appliedIndex < log.lastIndex || membership.learners.length > 0) return false
+    return role === 'leader' ? heartbeatElapsed === 0 : electionElapsed <= 2 * config.heartbeatTicks
   }
 
   /** Makes the next batch send the commit index to the followers. */
@@ -244,10 +250,9 @@ export class Raft {
     this.#state.isDemoted = true
   }
 
-  /** Discards entries up to `index`, which must be applied. Does nothing if they are already compacted. Returns the new start of the log. */
-  compact(index: Index): SnapshotMeta {
+  /** Discards entries up to `index`, which must be applied. Does nothing if they are already compacted. */
+  compact(index: Index): void {
     this.#state.log.compact(index)
-    return snapshotMetaAt(this.#state, this.#state.log.compactIndex)
   }
 
   /** Returns the next batch of work, or undefined if there is nothing to do. */

@@ -52,6 +52,14 @@ export function sendTimeoutNow(state: RaftState, to: MemberId): void {
   state.messages.push({ kind: 'timeoutNow', from: state.id, to, term: state.term })
 }
 
+/** The index up to which every member, learners included, has the log on its disk. A follower knows it from the last heartbeat. */
+export function replicatedIndex(state: RaftState): Index {
+  if (state.role !== 'leader') return Math.min(state.announcedReplicatedIndex, state.log.writtenIndex)
+  let lowest = state.log.writtenIndex
+  for (const follower of state.followers) lowest = Math.min(lowest, follower.matchIndex)
+  return lowest
+}
+
 function sendHeartbeat(state: RaftState, follower: Progress): void {
   state.messages.push({
     kind: 'heartbeat',
@@ -62,6 +70,7 @@ function sendHeartbeat(state: RaftState, follower: Progress): void {
     commitIndex: Math.min(follower.matchIndex, state.log.commitIndex),
     readRound: state.reads.round,
     stampMs: currentTimestampMs(state),
+    replicatedIndex: replicatedIndex(state),
   })
 }
 

@@ -127,6 +127,8 @@ export interface RaftState {
   uncommittedBytes: number
   /** Follower: the highest index acknowledged to the current leader. 0 after a change of leader. */
   acknowledgedIndex: Index
+  /** Follower: the `replicatedIndex` of the last heartbeat. */
+  announcedReplicatedIndex: Index
   /** Follower: proposals to forward to the leader with the next batch. */
   proposalsToForward: Proposal[]
   bytesToForward: number
@@ -197,6 +199,7 @@ export function createState(config: RaftConfig, restored: PersistedRaftState): R
     hasUnsentCommit: false,
     uncommittedBytes: 0,
     acknowledgedIndex: 0,
+    announcedReplicatedIndex: 0,
     proposalsToForward: [],
     bytesToForward: 0,
     reads: {

@@ -99,8 +99,8 @@ const DISK: readonly Bug[] = [
   {
     name: 'the log is trimmed beyond the checkpoint',
     file: TURN,
-    find: 'retention.takeTrimIndex(raft.retainAfterIndex, checkpoints.savedIndex,',
-    put: 'retention.takeTrimIndex(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
+    find: 'retention.takeTrimPosition(raft.retainAfterIndex, checkpoints.savedIndex,',
+    put: 'retention.takeTrimPosition(raft.retainAfterIndex, this.#parts.store.appliedIndex,',
     risks: 'data',
     seenToo: 'tests/replica/iteration/disk-write.test.ts',
   },

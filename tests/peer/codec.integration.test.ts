@@ -14,7 +14,7 @@ import {
 import { BadMessageError } from '../../src/peer/errors.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { Proposal } from '../../src/raft/types.ts'
-import { append, entry } from '../support/peer-members.ts'
+import { append, entry, heartbeat } from '../support/peer-members.ts'
 import { FROM, snapshotMessage, streamMessage, TO } from '../support/peer-messages.ts'
 import { cases } from '../support/search.ts'
 
@@ -175,12 +175,20 @@ describe('codec', () => {
     )
   })
 
+  test('a heartbeat for a peer of protocol 3 has the five fields that it knows', () => {
+    const beat = { ...heartbeat(FROM, TO, 7), replicatedIndex: 6 } as Message
+    const content = contentOf(new FrameEncoder().encode([beat], 3))
+    expect(open(content).envelope).toEqual([[7, 1, 7, 0, 0]])
+    expect(decodeFrame(content, FROM, TO)).toEqual([{ ...beat, replicatedIndex: 0 }])
+  })
+
   test('rejects a message with an extra or a missing field', async () => {
     await fc.assert(
       fc.property(streamMessage, fc.boolean(), (message, more) => {
         const { envelope, sections } = open(encode([message]))
         if (more) envelope[0]?.push(0)
-        else envelope[0]?.pop()
+        // Protocol 3 has a shorter heartbeat.
+        else envelope[0]?.splice(message.kind === 'heartbeat' ? -2 : -1)
         expect(refusedField(seal(envelope, sections))).toBeDefined()
       }),
     )

@@ -184,9 +184,16 @@ export function appendReply(
 
 export function heartbeat(
   commitIndex: Index,
-  fields: Partial<{ from: string; to: string; term: Term; readRound: number; stampMs: number }> = {},
+  fields: Partial<{
+    from: string
+    to: string
+    term: Term
+    readRound: number
+    stampMs: number
+    replicatedIndex: Index
+  }> = {},
 ): Of<'heartbeat'> {
-  return make('heartbeat', { commitIndex, readRound: 0, stampMs: 0, ...fields })
+  return make('heartbeat', { commitIndex, readRound: 0, stampMs: 0, replicatedIndex: 0, ...fields })
 }
 
 /** The messages of a kind in a batch, wherever they are. */

@@ -316,3 +316,11 @@ test('compacted entries can be garbage collected immediately, even if there are 
   expect(refs.map((ref) => ref.deref() !== undefined)).toEqual([false, false, true])
   expect(log.lastIndex).toBe(3)
 })
+
+test('an entry of a later term conflicts with the committed log, even where that is compacted', () => {
+  const log = makeLog([1, 1, 2, 2, 2], { commitIndex: 5, appliedIndex: 5 })
+  log.compact(5)
+  expect(log.conflictsWithCommitted(2, 1, entries(3, 2))).toBe(false)
+  expect(log.conflictsWithCommitted(2, 1, entries(3, 3))).toBe(true)
+  expect(log.conflictsWithCommitted(3, 3, [])).toBe(true)
+})

@@ -86,7 +86,7 @@ describe('5.2 Leader election', () => {
     const raft = makeSettledLeader()
     ticks(raft, CONFIG.heartbeatTicks)
     expect(turn(raft)).toEqual(
-      batch({ messages: [heartbeat(1, { from: '1', to: '2' }), heartbeat(1, { from: '1', to: '3' })] }),
+      batch({ messages: ['2', '3'].map((to) => heartbeat(1, { from: '1', to, replicatedIndex: 1 })) }),
     )
     ticks(raft, CONFIG.heartbeatTicks - 1)
     expect(raft.ready()).toBeUndefined()

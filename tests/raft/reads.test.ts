@@ -33,8 +33,8 @@ describe('linearizable reads on the leader', () => {
     expect(turn(raft)).toEqual(
       batch({
         messages: [
-          heartbeat(1, { from: '1', to: '2', readRound: 1 }),
-          heartbeat(1, { from: '1', to: '3', readRound: 1 }),
+          heartbeat(1, { from: '1', to: '2', readRound: 1, replicatedIndex: 1 }),
+          heartbeat(1, { from: '1', to: '3', readRound: 1, replicatedIndex: 1 }),
         ],
       }),
     )
@@ -61,8 +61,8 @@ describe('linearizable reads on the leader', () => {
     expect(turn(raft)).toEqual(
       batch({
         messages: [
-          heartbeat(1, { from: '1', to: '2', readRound: 2 }),
-          heartbeat(1, { from: '1', to: '3', readRound: 2 }),
+          heartbeat(1, { from: '1', to: '2', readRound: 2, replicatedIndex: 1 }),
+          heartbeat(1, { from: '1', to: '3', readRound: 2, replicatedIndex: 1 }),
         ],
         reads: [{ context: 10, index: 1 }],
       }),
@@ -126,17 +126,33 @@ describe('linearizable reads on the leader', () => {
     expect(turn(raft).reads).toEqual([{ context: 10, index: 1 }])
   })
 
-  test("a follower's readIndex request joins the round, and duplicates get a single reply", () => {
+  test("a voter's request needs no round if it and the leader are a majority", () => {
     const raft = makeSettledLeader()
     raft.step(make('readIndex', { from: '3', round: 5 }))
-    raft.step(make('readIndex', { from: '3', round: 5 }))
+    expect(turn(raft).messages).toEqual([make('readIndexReply', { from: '1', to: '3', round: 5, index: 1 })])
+  })
+
+  test.each([
+    ['one of four voters', { voters: '1234' }, { from: '3' }],
+    ['a learner', { learners: '4' }, { from: '4' }],
+    ['a voter in an earlier term', {}, { from: '3', term: 0 }],
+  ])('the request of %s waits for a round', (_, members, header) => {
+    const raft = makeSettledLeader(members)
+    raft.step(make('readIndex', { ...header, round: 5 }))
+    expect(new Set(turn(raft).messages.map(({ kind }) => kind))).toEqual(new Set(['heartbeat']))
+  })
+
+  test("a follower's readIndex request joins the round, and duplicates get a single reply", () => {
+    const raft = makeSettledLeader({ learners: '4' })
+    raft.step(make('readIndex', { from: '4', round: 5 }))
+    raft.step(make('readIndex', { from: '4', round: 5 }))
     turn(raft)
-    raft.step(make('readIndex', { from: '3', round: 5 }))
+    raft.step(make('readIndex', { from: '4', round: 5 }))
     raft.step(make('heartbeatReply', { readRound: 1 }))
     expect(turn(raft)).toEqual(
-      batch({ messages: [make('readIndexReply', { from: '1', to: '3', round: 5, index: 1 })] }),
+      batch({ messages: [make('readIndexReply', { from: '1', to: '4', round: 5, index: 1 })] }),
     )
-    raft.step(make('readIndex', { from: '3', round: 5 }))
+    raft.step(make('readIndex', { from: '4', round: 5 }))
     expect(messagesOf(turn(raft), 'heartbeat')).toHaveLength(2)
   })
 

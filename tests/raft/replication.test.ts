@@ -182,21 +182,28 @@ describe('heartbeats', () => {
     raft.advanceClock(12.7)
     ticks(raft, CONFIG.heartbeatTicks)
     expect(turn(raft)).toEqual(
-      batch({ messages: [heartbeat(2, { ...to2, stampMs: 12 }), heartbeat(1, { ...to3, stampMs: 12 })] }),
+      batch({
+        messages: [
+          heartbeat(2, { ...to2, stampMs: 12, replicatedIndex: 1 }),
+          heartbeat(1, { ...to3, stampMs: 12, replicatedIndex: 1 }),
+        ],
+      }),
     )
   })
 
   test('are sent once per iteration, however many intervals have passed', () => {
     const raft = makeSettledLeader()
     ticks(raft, CONFIG.heartbeatTicks * 4)
-    expect(turn(raft)).toEqual(batch({ messages: [heartbeat(1, to2), heartbeat(1, to3)] }))
+    expect(turn(raft)).toEqual(batch({ messages: [to2, to3].map((to) => heartbeat(1, { ...to, replicatedIndex: 1 })) }))
   })
 
   test('also carry a new read round if one starts when they are due', () => {
     const raft = makeSettledLeader({ learners: '4' })
     raft.requestRead(9)
     ticks(raft, CONFIG.heartbeatTicks)
-    expect(turn(raft).messages).toEqual(['2', '3', '4'].map((to) => heartbeat(1, { from: '1', to, readRound: 1 })))
+    expect(turn(raft).messages).toEqual(
+      ['2', '3', '4'].map((to) => heartbeat(1, { from: '1', to, readRound: 1, replicatedIndex: 1 })),
+    )
   })
 
   test('are followed by an empty append when the replying follower is behind', () => {

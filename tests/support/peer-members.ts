@@ -243,6 +243,7 @@ export function heartbeat(from: string, to: string, commitIndex: number): Messag
     commitIndex,
     readRound: 0,
     stampMs: 0,
+    replicatedIndex: 0,
   }
 }
 

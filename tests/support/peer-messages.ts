@@ -77,6 +77,7 @@ export const streamMessage: fc.Arbitrary<Message> = fc.oneof(
     commitIndex: count,
     readRound: count,
     stampMs: count,
+    replicatedIndex: count,
   }),
   fc.record({ kind: fc.constant('heartbeatReply' as const), ...header, readRound: count }),
   fc.record({ kind: fc.constant('propose' as const), ...header, proposals: fc.array(proposal, { maxLength: 12 }) }),

@@ -23,7 +23,7 @@ export interface DiskWrite extends LogWrite {
 }
 
 export interface DiskWriteBuilderParts {
-  readonly raft: Pick<Raft, 'retainAfterIndex' | 'compact'>
+  readonly raft: Pick<Raft, 'retainAfterIndex' | 'replicatedIndex' | 'compact'>
   readonly store: StateMachine
   readonly members: ReplicaMembers
   readonly retention: LogRetention
@@ -38,7 +38,7 @@ const NO_ENTRIES: readonly Entry[] = []
 
 export class DiskWriteBuilder {
   readonly #parts: DiskWriteBuilderParts
-  /** The index up to which the log is trimmed. */
+  /** The index up to which the log on the disk is trimmed. */
   #startIndex: Index
 
   constructor(parts: DiskWriteBuilderParts, startIndex: Index) {
@@ -79,13 +79,17 @@ export class DiskWriteBuilder {
   }
 
   #trim(metadata: LogMetadataChanges): void {
-    const { raft, retention, checkpoints, isDiskSpaceLow } = this.#parts
-    const dueIndex = retention.takeTrimIndex(raft.retainAfterIndex, checkpoints.savedIndex, isDiskSpaceLow?.())
+    const { raft, store, members, retention, checkpoints, isDiskSpaceLow } = this.#parts
+    const due = retention.takeTrimPosition(raft.retainAfterIndex, checkpoints.savedIndex, isDiskSpaceLow?.())
     // After a full checkpoint that repaired damage, the log is trimmed as far as possible, since it may be damaged too.
-    const index = Math.max(dueIndex ?? 0, checkpoints.fullCheckpointIndex)
-    if (index <= this.#startIndex) return
-    retention.dropTo(index)
-    metadata.logStart = raft.compact(index)
-    this.#startIndex = index
+    const { fullCheckpoint } = checkpoints
+    const start = (fullCheckpoint?.index ?? 0) > (due?.index ?? 0) ? fullCheckpoint : due
+    if (start !== undefined && start.index > this.#startIndex) {
+      retention.dropTo(start.index)
+      metadata.logStart = { ...start, membership: members.membership }
+      this.#startIndex = start.index
+    }
+    // Entries are in memory only to be applied or sent. On the disk they stay longer, for a start or a repair.
+    raft.compact(Math.max(this.#startIndex, Math.min(raft.replicatedIndex, store.appliedIndex)))
   }
 }

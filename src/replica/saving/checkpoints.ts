@@ -6,6 +6,7 @@
 import type { Entry, Index, Membership } from '../../raft/types.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { Checkpoint } from '../disk.ts'
+import type { LogPosition } from './log-retention.ts'
 
 export interface CheckpointBounds {
   /** Applied entries after which a checkpoint is due. Too low: a key that changes often is written often. Too high: a longer replay. */
@@ -44,7 +45,7 @@ export class Checkpoints {
   /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
   #savedIndex: Index
-  #fullCheckpointIndex: Index = 0
+  #fullCheckpoint: LogPosition | undefined
 
   /**
    * @param logStartIndex The checkpoint read at startup may never have been synced, so the log is trimmed further only after the next one.
@@ -61,9 +62,9 @@ export class Checkpoints {
     return this.#savedIndex
   }
 
-  /** The index of the last full checkpoint, which is written after damage; 0 if there was none. */
-  get fullCheckpointIndex(): Index {
-    return this.#fullCheckpointIndex
+  /** The last entry of the last full checkpoint, which is written after damage. */
+  get fullCheckpoint(): LogPosition | undefined {
+    return this.#fullCheckpoint
   }
 
   /** Calls `done` when a checkpoint holds everything applied so far, or is deferred, since a member must be able to stop on a full disk. */
@@ -138,8 +139,9 @@ export class Checkpoints {
       this.#waiting.push(...waiting)
       return
     }
-    this.#savedIndex = Math.max(this.#savedIndex, stateMeta.appliedIndex)
-    if (isFull) this.#fullCheckpointIndex = stateMeta.appliedIndex
+    const { appliedIndex: index, appliedTerm: term, stampMs } = stateMeta
+    this.#savedIndex = Math.max(this.#savedIndex, index)
+    if (isFull) this.#fullCheckpoint = { index, term, stampMs }
     for (const done of waiting) done()
   }
 }

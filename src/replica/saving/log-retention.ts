@@ -1,8 +1,11 @@
 /**
  * Decides when old log entries are trimmed, by count and by bytes. A slow follower can catch up from the retained entries without a
- * snapshot.
+ * snapshot. Entries that every member has leave memory sooner (`iteration/disk-write.ts`).
  */
 import type { Entry, Index } from '../../raft/types.ts'
+
+/** An entry at which the log can start. */
+export type LogPosition = Pick<Entry, 'index' | 'term' | 'stampMs'>
 
 export interface LogBounds {
   /** Applied entries to keep. Too low: a member that restarts needs a snapshot. Too high: memory, and longer restarts. */
@@ -24,7 +27,7 @@ const ENTRY_OVERHEAD_BYTES = 100
 export class LogRetention {
   readonly #bounds: LogBounds
   /** The applied entries since the start of the log, in segments of at most `#segmentSize` entries. */
-  #segments: { lastIndex: Index; count: number; bytes: number }[] = []
+  #segments: { lastIndex: Index; term: number; stampMs: number; count: number; bytes: number }[] = []
   readonly #segmentSize: number
   #count = 0
   #bytes = 0
@@ -39,9 +42,11 @@ export class LogRetention {
     const bytes = entry.data.length + ENTRY_OVERHEAD_BYTES
     const last = this.#segments.at(-1)
     if (last === undefined || last.count >= this.#segmentSize || last.bytes >= this.#bounds.bytesMax / 16) {
-      this.#segments.push({ lastIndex: entry.index, count: 1, bytes })
+      this.#segments.push({ lastIndex: entry.index, term: entry.term, stampMs: entry.stampMs, count: 1, bytes })
     } else {
       last.lastIndex = entry.index
+      last.term = entry.term
+      last.stampMs = entry.stampMs
       last.count++
       last.bytes += bytes
     }
@@ -50,16 +55,16 @@ export class LogRetention {
   }
 
   /**
-   * Returns the index up to which the log should be trimmed now, or undefined. Those entries count as trimmed from then on.
+   * Returns the entry up to which the log should be trimmed now, or undefined. Those entries count as trimmed from then on.
    *
    * @param followerIndex The lowest index that an active follower has, or is receiving as a snapshot. Later entries are kept until the log
    * is `FOLLOWER_RETENTION_FACTOR` times too large. A follower that still needs them then gets a new snapshot.
    * @param savedIndex The last entry that a checkpoint covers. Later entries are needed for replay.
    * @param isDiskSpaceLow If true, the log may not outgrow `bytesMax` for a follower, because compactions need the space.
    */
-  takeTrimIndex(followerIndex: Index, savedIndex: Index, isDiskSpaceLow = false): Index | undefined {
+  takeTrimPosition(followerIndex: Index, savedIndex: Index, isDiskSpaceLow = false): LogPosition | undefined {
     const factor = isDiskSpaceLow ? 1 : FOLLOWER_RETENTION_FACTOR
-    let index: Index | undefined
+    let position: LogPosition | undefined
     while (this.#segments.length > 1) {
       const oldest = this.#segments[0]
       if (oldest === undefined || oldest.lastIndex > savedIndex) break
@@ -67,10 +72,10 @@ export class LogRetention {
       const tooMany = this.#count - oldest.count >= this.#bounds.entriesMax
       const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= followerIndex ? 1 : factor)
       if (!tooLarge && !(tooMany && oldest.lastIndex <= followerIndex)) break
-      index = oldest.lastIndex
-      this.dropTo(index)
+      position = { index: oldest.lastIndex, term: oldest.term, stampMs: oldest.stampMs }
+      this.dropTo(position.index)
     }
-    return index
+    return position
   }
 
   /** Records that the entries up to `index` were trimmed. */

@@ -20,7 +20,8 @@ function makeWriter() {
   const flusher = new Flusher()
   const raft = {
     retainAfterIndex: Number.POSITIVE_INFINITY,
-    compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
+    replicatedIndex: 0,
+    compact: () => {},
   }
   const writer = new DiskWriteBuilder(
     { raft, store, members, retention: keeper, flusher, checkpoints, indexSteps: new StoreIndexSteps() },
@@ -84,7 +85,7 @@ describe('the log', () => {
     expect([first?.metadata, apply(5)?.metadata]).toEqual([{}, {}])
     first?.checkpoint?.onFinished(true)
     expect(writer.build(undefined)).toMatchObject({
-      metadata: { logStart: { index: 11 } },
+      metadata: { logStart: { index: 11, term: 1, stampMs: 110 } },
       discardsEarlierEntries: false,
       sync: true,
     })
@@ -98,7 +99,7 @@ describe('the log', () => {
     expect([whole?.metadata, whole?.checkpoint?.isFull]).toEqual([{}, true])
     raft.retainAfterIndex = 2
     whole?.checkpoint?.onFinished(true)
-    expect(writer.build(undefined)?.metadata.logStart?.index).toBe(14)
+    expect(writer.build(undefined)?.metadata.logStart).toMatchObject({ index: 14, term: 1, stampMs: 140 })
   })
 
   test('keeps entries that a follower needs, even if a checkpoint covers them', () => {

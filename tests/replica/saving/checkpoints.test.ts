@@ -95,7 +95,7 @@ describe('the saved index', () => {
     turn(5)
     expect(checkpoints.savedIndex).toBe(0)
     checkpoint?.onFinished(true)
-    expect([checkpoints.savedIndex, checkpoints.fullCheckpointIndex]).toEqual([10, 0])
+    expect([checkpoints.savedIndex, checkpoints.fullCheckpoint]).toEqual([10, undefined])
   })
 
   test('does not go backwards when a checkpoint completes after a newer snapshot was installed', () => {
@@ -137,7 +137,7 @@ describe('a checkpoint request', () => {
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([0, 0])
     const whole = take()
     whole?.onFinished(true)
-    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.fullCheckpointIndex]).toEqual([
+    expect([whole?.isFull, done.mock.calls.length, checkpoints.savedIndex, checkpoints.fullCheckpoint?.index]).toEqual([
       true,
       1,
       3,
