@@ -9,6 +9,7 @@ import type { InstallSnapshot } from '../raft/message.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
 import type { Disk } from './disk.ts'
+import { COMMIT_DELAY_MS } from './leader/commit-announcer.ts'
 import type { EventLoop } from './ports.ts'
 import type { Replica } from './replica.ts'
 import { readPastEvents } from './requests/past-events.ts'
@@ -47,9 +48,6 @@ const NODE_LOOP: EventLoop = {
   },
 }
 
-/** How long the leader delays sending a new commit index if no entries follow. Watchers on followers see events that much later. */
-const COMMIT_BROADCAST_DELAY_MS = 2
-
 /**
  * Event loop passes for which `openStateView` waits while the contents of removed directories are cleaned up (swept). After that, the rest
  * is swept in one step.
@@ -61,6 +59,7 @@ export class Driver {
   readonly #loop: EventLoop
   #replica: Replica | undefined
   #stopTicker = (): void => {}
+  #ticksPerCall = 0
   readonly #setCommitTimer: () => void
   /** The commit index for which the broadcast timer runs; undefined while it is stopped. */
   #unsentCommitIndex: number | undefined
@@ -79,7 +78,7 @@ export class Driver {
   constructor(options: DriverOptions) {
     this.#options = options
     this.#loop = options.loop ?? NODE_LOOP
-    this.#setCommitTimer = this.#loop.createTimer(COMMIT_BROADCAST_DELAY_MS, this.#broadcastCommit)
+    this.#setCommitTimer = this.#loop.createTimer(COMMIT_DELAY_MS, this.#broadcastCommit)
   }
 
   /** The replica calls this when it has work. All input that arrives in this event loop pass shares one iteration. */
@@ -102,7 +101,7 @@ export class Driver {
 
   start(replica: Replica): void {
     this.#replica = replica
-    this.#stopTicker = this.#loop.every(this.#options.tickMs, () => replica.tick())
+    this.#updateTicker(replica)
     this.wake()
   }
 
@@ -174,6 +173,13 @@ export class Driver {
     })
   }
 
+  #updateTicker(replica: Replica): void {
+    if (replica.ticksPerCall === this.#ticksPerCall) return
+    this.#ticksPerCall = replica.ticksPerCall
+    this.#stopTicker()
+    this.#stopTicker = this.#loop.every(this.#options.tickMs * this.#ticksPerCall, () => replica.tick())
+  }
+
   #releaseWaiters(): void {
     for (const done of [...this.#diskWaiters]) done()
   }
@@ -210,6 +216,7 @@ export class Driver {
       while (replica !== undefined && !this.#stopping && !this.#failed) {
         this.#wokenWhileRunning = false
         const write = replica.poll()
+        this.#updateTicker(replica)
         if (write === undefined) {
           replica.flushResults()
           if (this.#wokenWhileRunning) continue

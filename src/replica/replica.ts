@@ -14,7 +14,6 @@ import { EntryKind, type Index, type MemberId, type SnapshotMeta, type Term } fr
 import type { Command } from '../store/commands/command.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { Alarms } from './health/alarms.ts'
-import { LogConflictAlarm } from './health/log-conflict-alarm.ts'
 import { ReplicaStats } from './health/stats.ts'
 import { Applier } from './iteration/applier.ts'
 import { type DiskWrite, DiskWriteBuilder } from './iteration/disk-write.ts'
@@ -22,10 +21,11 @@ import { ReplicaInbox } from './iteration/inbox.ts'
 import { IterationClock } from './iteration/iteration-clock.ts'
 import { Outbox } from './iteration/outbox.ts'
 import { mayWorkDuringWrite, type OverlapParts, workDuringWrite } from './iteration/overlap.ts'
+import { Ticker } from './iteration/ticker.ts'
+import { CommitAnnouncer } from './leader/commit-announcer.ts'
 import { Expirer } from './leader/expirer.ts'
 import { LeaderCommands } from './leader/leader-commands.ts'
 import { LeaderView } from './leader/leader-view.ts'
-import { LearnerPromotion } from './leader/learner-promotion.ts'
 import { successorOf } from './leader/successor.ts'
 import { MemberChangeQueue, type MemberChangeResult } from './membership/member-changes.ts'
 import type { MemberRequest } from './membership/member-entry.ts'
@@ -48,16 +48,16 @@ export class Replica implements PeerEvents {
   readonly #clock: Clock
   readonly #log: Log
   readonly #wake: () => void
-  readonly #scheduleCommitBroadcast: (commitIndex: Index) => void
+  readonly #scheduleCommitBroadcast: ReplicaParts['scheduleCommitBroadcast']
   readonly #raft: Raft
   readonly #waiters: RequestWaiters
   readonly #changes = new MemberChangeQueue()
   readonly #requests: Requests
   /** The members of the cluster. Callers must only read it. */
   readonly members: ReplicaMembers
-  readonly #promotion: LearnerPromotion
+  readonly #ticker: Ticker
+  readonly #commits: CommitAnnouncer
   readonly #leaderCommands: LeaderCommands
-  readonly #conflictAlarm: LogConflictAlarm
   readonly #retention: LogRetention
   readonly #applier: Applier
   readonly #writer: DiskWriteBuilder
@@ -76,7 +76,7 @@ export class Replica implements PeerEvents {
 
   constructor(parts: ReplicaParts) {
     const { settings, restored, store, clock, log, isDiskSpaceLow } = parts
-    const { electionTimeoutMs, removalGraceMs, requestTimeoutMs } = settings
+    const { electionTimeoutMs, requestTimeoutMs } = settings
     const { membership, hardState, entries } = restored
     const { appliedIndex, appliedTerm } = store
     const id = restored.identity.memberId
@@ -85,9 +85,8 @@ export class Replica implements PeerEvents {
     this.#clock = clock
     this.#log = log
     this.alarms = new Alarms(log)
-    this.#conflictAlarm = new LogConflictAlarm(this.alarms, store.members)
     this.#wake = parts.wake
-    this.#scheduleCommitBroadcast = parts.scheduleCommitBroadcast ?? (() => {})
+    this.#scheduleCommitBroadcast = parts.scheduleCommitBroadcast
     this.#store = store
     const snapshot = { ...restored.logStart, membership }
     const isDemoted = store.members.isRemoved(id)
@@ -98,7 +97,6 @@ export class Replica implements PeerEvents {
     this.#waiters = waiters
     const changes = this.#changes
     this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: requestTimeoutMs })
-    this.#promotion = new LearnerPromotion({ roundMs: electionTimeoutMs, removalGraceMs })
     const members = new ReplicaMembers({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#retention = retention
@@ -115,14 +113,17 @@ export class Replica implements PeerEvents {
     this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: electionTimeoutMs, term, stats: this.stats })
     const timeouts = { electionTimeoutMs, electionTicks: settings.raft.electionTicks, diskTimeoutMs: requestTimeoutMs }
     this.#iterationClock = new IterationClock({ ...timeouts, clock, log, raft: this.#raft, leader: this.#leader })
+    const shared = { ...saving, iterationClock: this.#iterationClock }
+    this.#ticker = new Ticker({ ...shared, settings, members, waiters, requests: this.#requests, alarms: this.alarms })
+    this.#commits = new CommitAnnouncer(this.#raft)
     this.#overlapParts = {
-      ...saving,
-      iterationClock: this.#iterationClock,
+      ...shared,
       inbox: this.#inbox,
       outbox: this.#outbox,
       proposer: this.#proposer,
       applier: this.#applier,
       leader: this.#leader,
+      commits: this.#commits,
       log,
     }
     if (members.isOnlyVoter) this.#raft.campaign()
@@ -194,7 +195,7 @@ export class Replica implements PeerEvents {
     this.#wakeUp()
   }
 
-  /** Advances logical time by one unit. It is also called while the disk is unresponsive. */
+  /** Advances logical time. It is also called while the disk is unresponsive. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
     this.#inbox.addTicks(this.#iterationClock.ticksUntil(nowMs))
@@ -221,11 +222,13 @@ export class Replica implements PeerEvents {
     const ticks = this.#inbox.takeTicks()
     if (ticks > 1) this.#raft.advanceTimers(ticks - 1)
     this.#drainInbox()
-    if (ticks > 0) this.#tickRaft()
+    if (ticks > 0) this.#ticker.tick()
     this.#propose()
+    this.#ticker.updatePace(ticks > 0, this.#leader.roleView.role === 'leader')
     if (this.#leader.roleView.leader !== undefined) this.#proposer.submitReads()
+    this.#commits.announceIfDue(this.#iterationClock.beganMs)
     const ready = this.#raft.ready()
-    if (this.#raft.hasUnsentCommit) this.#scheduleCommitBroadcast(this.#raft.commitIndex)
+    if (this.#raft.hasUnsentCommit) this.#scheduleCommitBroadcast?.(this.#raft.commitIndex)
     if (ready === undefined) {
       this.#inbox.resolveOffer(false)
       const write = this.#writer.build(undefined)
@@ -326,6 +329,11 @@ export class Replica implements PeerEvents {
     return this.#requests.lastSeq
   }
 
+  /** How many ticks may pass between two calls of `tick`. It changes only in `poll`. */
+  get ticksPerCall(): number {
+    return this.#ticker.ticksPerCall
+  }
+
   get term(): Term {
     return this.#raft.term
   }
@@ -341,20 +349,6 @@ export class Replica implements PeerEvents {
 
   #wakeUp(): void {
     if (!this.#iterationOpen || mayWorkDuringWrite(this.#overlapParts)) this.#wake()
-  }
-
-  #tickRaft(): void {
-    this.#raft.tick()
-    this.members.reportRolledBack(this.#raft.voterWithDataLoss)
-    this.#conflictAlarm.update(this.#raft.logConflict)
-    if (this.members.membership.learners.length > 0) {
-      this.#promotion.proposeIfDue(
-        this.#raft,
-        this.#store.members,
-        this.#iterationClock.beganMs,
-        this.#requests.changeProposer.toProposal,
-      )
-    }
   }
 
   #drainInbox(): void {

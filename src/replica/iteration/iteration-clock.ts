@@ -57,9 +57,14 @@ export class IterationClock {
    * that was suspended reads its queued messages before it campaigns.
    */
   ticksUntil(nowMs: number): number {
-    const ticks = Math.floor((nowMs - this.#tickedMs) / this.#tickMs)
+    const ticks = Math.round((nowMs - this.#tickedMs) / this.#tickMs)
     this.#tickedMs = nowMs
     return Math.max(1, Math.min(ticks, Math.floor(this.#parts.electionTicks / 2)))
+  }
+
+  /** Makes the time from the last tick to this iteration count for no ticks. */
+  skipTicks(): void {
+    this.#tickedMs = this.#beganMs
   }
 
   /** Begins an iteration. A stalled leader that is the only voter campaigns again immediately. */

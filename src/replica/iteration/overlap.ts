@@ -11,6 +11,7 @@ import type { Log } from '../../platform/logger.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
+import type { CommitAnnouncer } from '../leader/commit-announcer.ts'
 import type { LeaderView } from '../leader/leader-view.ts'
 import type { Proposer } from '../requests/proposer.ts'
 import type { Checkpoints } from '../saving/checkpoints.ts'
@@ -25,6 +26,7 @@ export interface OverlapParts {
   readonly store: StateMachine
   readonly iterationClock: IterationClock
   readonly leader: LeaderView
+  readonly commits: CommitAnnouncer
   readonly log: Log
   readonly inbox: ReplicaInbox
   readonly outbox: Outbox
@@ -52,6 +54,7 @@ export function workDuringWrite(parts: OverlapParts): boolean {
   leader.recordClock(raft.clockMs, nowMs)
   proposer.proposeSmall(isLeader)
   proposer.submitReads()
+  parts.commits.announceIfDue(nowMs)
   const early = raft.earlyReady()
   if (early === undefined) return true
   outbox.send(early.messages, nowMs)

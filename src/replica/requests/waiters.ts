@@ -83,6 +83,10 @@ export class RequestWaiters {
     return this.#writes.size + this.#readCount
   }
 
+  get writeCount(): number {
+    return this.#writes.size
+  }
+
   addWrite(waiter: WriteWaiter): void {
     this.#writes.add(waiter.proposal.seq, waiter)
     this.#bytes += waiter.proposal.data.length
