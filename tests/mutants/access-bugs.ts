@@ -11,7 +11,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
     find: 'if (authIndex >= auth.index) return true',
     put: 'if (authIndex >= 0) return true',
     risks: 'data',
-    regression: { seed: 4, kind: 'revoking' },
+    regression: { seed: 11, kind: 'revoking' },
   },
   {
     name: 'a quorum read is not authorized again after it has waited',
@@ -19,7 +19,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
     find: '(refusal === undefined ? this.revalidate(done) : done(refusal))',
     put: 'done(refusal)',
     risks: 'data',
-    regression: { seed: 8, kind: 'revoking' },
+    regression: { seed: 3, kind: 'revoking' },
   },
   {
     name: 'a member that is behind the level of fences writes without one',

@@ -352,6 +352,14 @@ const CHANGES: readonly Bug[] = [
 
 const READS_AND_CLOCK: readonly Bug[] = [
   {
+    name: "a follower's request for a read always counts as a majority",
+    file: READS,
+    find: 'confirming >= majority(membership.voters.length) && ',
+    put: 'confirming >= Math.min(1, majority(membership.voters.length)) && ',
+    risks: 'data',
+    test: 'tests/raft/reads.test.ts',
+  },
+  {
     name: 'a quorum read is answered without asking the others',
     file: READS,
     find: 'if (majorityIndex(confirmedRounds) >= reads.round) finishReadRound(state)',
@@ -388,7 +396,7 @@ const READS_AND_CLOCK: readonly Bug[] = [
     find: 'if (stampMs > state.clockMs || state.clockTerm < state.term) state.clockMs = stampMs',
     put: 'if (stampMs > state.clockMs) state.clockMs = stampMs',
     risks: 'data',
-    regression: { seed: 9, kind: 'changing' },
+    regression: { seed: 101, kind: 'changing' },
     seenToo: 'tests/raft/follower.test.ts',
   },
   {

@@ -24,6 +24,6 @@ export const SIMULATOR_BUGS: readonly Bug[] = [
     find: 'this.files.mark = this.#lastSequence()',
     put: 'this.#lastSequence()',
     risks: 'neither',
-    regression: { seed: 378680573, kind: 'changing' },
+    test: 'tests/sim/disk.test.ts',
   },
 ]
