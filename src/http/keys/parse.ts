@@ -53,7 +53,6 @@ const EMPTY_FORM: KeysForm = Object.freeze(emptyForm())
 /** Above this many seconds, the expiration could overflow 64-bit nanoseconds. */
 const TTL_SIMPLE_MAX_S = 4_000_000_000
 const UINT64_MAX = 2n ** 64n - 1n
-const QUEUE_TICKET = /(?:^|&)queueTicket=([^&]*)/
 
 /**
  * Parses a request for the key at `path`.
@@ -114,9 +113,8 @@ export function parseKeysRequest(
       return { kind: 'watch', path: copyString(path), recursive, stream, since: waitIndex }
     }
     const read = { kind: 'read', path, recursive, sorted: parseBool(form.sorted) === true, quorum } as const
-    const ticketText = QUEUE_TICKET.exec(query)?.[1]
-    if (ticketText === undefined) return read
-    const queueTicket = parseUint(ticketText)
+    if (form.queueTicket === undefined) return read
+    const queueTicket = parseUint(form.queueTicket)
     return typeof queueTicket === 'number'
       ? { ...read, queueTicket }
       : invalidRequest(ErrorCode.invalidField, 'invalid value for "queueTicket"')

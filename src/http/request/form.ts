@@ -22,6 +22,7 @@ export interface KeysForm {
   waitIndex: string | undefined
   refresh: string | undefined
   noValueOnSuccess: string | undefined
+  queueTicket: string | undefined
 }
 
 /** A form without parameters. Fields are always in this order. */
@@ -41,6 +42,7 @@ export function emptyForm(): KeysForm {
     waitIndex: undefined,
     refresh: undefined,
     noValueOnSuccess: undefined,
+    queueTicket: undefined,
   }
 }
 
@@ -135,6 +137,9 @@ function setIfAbsent(form: KeysForm, name: string, value: string): void {
       return
     case 'noValueOnSuccess':
       form.noValueOnSuccess ??= value
+      return
+    case 'queueTicket':
+      form.queueTicket ??= value
       return
     default:
   }

@@ -64,8 +64,7 @@ test("the OpenAPI spec lists the same methods for each route as the member's All
 })
 
 test('the OpenAPI spec and the API page list exactly the /v2/keys parameters that a member parses', () => {
-  // `keys/parse.ts` reads `queueTicket` from the query itself.
-  const known = sorted([...Object.keys(emptyForm()), 'queueTicket'])
+  const known = sorted(Object.keys(emptyForm()))
   expect(queryOf('/v2/keys/{key}')).toEqual(known)
   expect(sorted(found(read('docs/api-v2.md'), /^\| `(\w+)` \| (?:GET|PUT|POST|DELETE)\b/gm))).toEqual(known)
 })
