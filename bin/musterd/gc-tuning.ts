@@ -42,6 +42,8 @@ export function tuneGarbageCollector(): void {
   const adjustments: GcAdjuster[] = []
   if (!/semi-space|minor-gc/.test(userFlags)) adjustments.push(collectYoungOften())
   if (!/heap-growing/.test(userFlags)) adjustments.push(tuneHeapGrowth())
+  // Otherwise V8 soon allocates every connection in the old generation, and one that serves a single request costs a fifth more CPU.
+  if (!/pretenuring/.test(userFlags)) setFlagsFromString('--no-allocation-site-pretenuring')
   new PerformanceObserver((list) => {
     const wasFull = list
       .getEntries()

@@ -10,6 +10,7 @@ import type { Log } from '../../platform/logger.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import { type ClientSocket, clientOf } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
+import { ConnectionList, type Link } from './connection-list.ts'
 
 /** The minimum time between two warnings of the same kind. */
 const WARNING_INTERVAL_MS = 1000
@@ -29,9 +30,9 @@ export class ConnectionLimit {
   readonly #outOfFilesWarning: ThrottledWarning
   readonly #acceptWarning: ThrottledWarning
   readonly #clients: ClientTable | undefined
-  readonly #byClient = new Map<string, Set<ClientConnection>>()
+  readonly #byClient = new Map<string, ConnectionList<ClientConnection>>()
   /** The connections of each client that has more than its share. */
-  readonly #overShare = new Set<Set<ClientConnection>>()
+  readonly #overShare = new Set<ConnectionList<ClientConnection>>()
   #open = 0
 
   constructor(
@@ -63,28 +64,31 @@ export class ConnectionLimit {
 
   /** Counts a newly accepted connection until it closes, or closes it immediately if there is no capacity. */
   admit(socket: ClientConnection): void {
-    const clientConnections = this.#byClient.get(clientOf(socket)) ?? new Set()
+    const clientConnections = this.#byClient.get(clientOf(socket)) ?? new ConnectionList()
     if (this.#open >= this.#connectionsMax) {
-      const [overShare = []] = clientConnections.size < this.#fairShare ? this.#overShare : []
-      const [evicted = socket] = overShare
-      this.#forget(evicted)
+      const [overShare] = clientConnections.size < this.#fairShare ? this.#overShare : []
+      const oldest = overShare?.oldest
+      if (oldest !== undefined) this.#forget(oldest)
+      const evicted = oldest?.item ?? socket
       evicted.destroy()
       this.#refusedWarning.record()
       this.#clients?.recordRefusal(evicted, 'connectionsMax')
       if (evicted === socket) return
     }
     this.#open += 1
-    this.#byClient.set(clientOf(socket), clientConnections.add(socket))
+    const link = clientConnections.add(socket)
+    this.#byClient.set(clientOf(socket), clientConnections)
     if (clientConnections.size > this.#fairShare) this.#overShare.add(clientConnections)
-    socket.on('close', () => this.#forget(socket))
+    socket.on('close', () => this.#forget(link))
     // libuv silently resets connections that cannot be accepted for lack of a descriptor. But the kernel assigns the lowest free number, so
     // a descriptor near the limit shows that all lower ones are in use.
     if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#outOfFilesWarning.record()
   }
 
-  #forget(socket: ClientConnection): void {
-    const clientConnections = this.#byClient.get(clientOf(socket))
-    if (clientConnections?.delete(socket) !== true) return
+  #forget(link: Link<ClientConnection>): void {
+    const { list: clientConnections, item: socket } = link
+    if (clientConnections === undefined) return
+    clientConnections.remove(link)
     this.#open -= 1
     if (clientConnections.size <= this.#fairShare) this.#overShare.delete(clientConnections)
     if (clientConnections.size === 0) this.#byClient.delete(clientOf(socket))

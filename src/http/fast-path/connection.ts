@@ -10,6 +10,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import type { Log } from '../../platform/logger.ts'
+import type { Link } from '../connections/connection-list.ts'
 import type { FastPathClient } from '../keys/client.ts'
 import type { BufferedResponse, LongLivedResponse } from '../keys/responses.ts'
 import type { HttpLimits } from '../limits.ts'
@@ -62,6 +63,8 @@ const INTERNAL_ERROR: BufferedResponse = {
 
 export class FastPathConnection implements FastPathClient, PacedResponse {
   readonly socket: Socket
+  /** Its place in its owner's list. */
+  link: Link<FastPathConnection> | undefined
   readonly #owner: ConnectionOwner
   readonly #fallback: FallbackServer
   readonly #parser = new FastPathParser()

@@ -5,13 +5,14 @@
  * uses only the socket's own events.
  */
 import type { Socket } from 'node:net'
+import { ConnectionList } from '../connections/connection-list.ts'
 import { type ConnectionOwner, type FallbackServer, FastPathConnection, type FastPathOptions } from './connection.ts'
 import { Pacer } from './pacer.ts'
 
 export class FastPathConnections implements ConnectionOwner {
   readonly options: FastPathOptions
   readonly pacer = new Pacer()
-  readonly #open = new Set<FastPathConnection>()
+  readonly #open = new ConnectionList<FastPathConnection>()
   readonly #timeoutTimer: NodeJS.Timeout
   #isClosing = false
 
@@ -28,11 +29,12 @@ export class FastPathConnections implements ConnectionOwner {
 
   add(socket: Socket, fallback: FallbackServer): void {
     this.pacer.onAccept()
-    this.#open.add(new FastPathConnection(this, socket, fallback))
+    const connection = new FastPathConnection(this, socket, fallback)
+    connection.link = this.#open.add(connection)
   }
 
-  remove(connection: FastPathConnection): void {
-    this.#open.delete(connection)
+  remove({ link }: FastPathConnection): void {
+    if (link !== undefined) this.#open.remove(link)
   }
 
   drain(): void {
@@ -41,15 +43,15 @@ export class FastPathConnections implements ConnectionOwner {
 
   closeIdle(): void {
     clearInterval(this.#timeoutTimer)
-    for (const connection of this.#open) connection.closeIfIdle()
+    for (const connection of this.#open.items()) connection.closeIfIdle()
   }
 
   closeAll(): void {
-    for (const { socket } of this.#open) socket.destroy()
+    for (const { socket } of this.#open.items()) socket.destroy()
   }
 
   #checkTimeouts(): void {
     const openedMsMin = performance.now() - this.options.limits.headersMsMax
-    for (const connection of this.#open) connection.checkTimeouts(openedMsMin)
+    for (const connection of this.#open.items()) connection.checkTimeouts(openedMsMin)
   }
 }
