@@ -29,7 +29,7 @@ export const FULL_WORKLOAD: Workload = {
   seconds: 5,
   warmUpSeconds: 3,
   // By then V8 has compiled the write path, and the heap has reached its steady size.
-  clusterWarmUpSeconds: 25,
+  clusterWarmUpSeconds: 10,
   idleSeconds: 60,
   watchers: 1000,
   bulkKeys: 100_000,

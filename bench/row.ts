@@ -88,7 +88,7 @@ export interface Deployment {
   readonly url: string
   readonly login?: BenchLogin | undefined
   readonly dns?: { readonly port: number; readonly domain: string } | undefined
-  /** Only in the comparison with today's etcd, whose clients use all members. */
+  /** Only in the comparison with today's etcd. */
   readonly tls?: { readonly ca: string; readonly followerUrls: readonly string[] }
   /** Missing for Consul. */
   readonly cluster?: BenchCluster

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import { createSecureContext } from 'node:tls'
 import { SimulatedAgent } from './agent.ts'
-import { type FleetSpec, type HealthChange, type WorkerReport } from './spec.ts'
+import type { FleetSpec, HealthChange, WorkerReport } from './spec.ts'
 
 /** The number of agents that start concurrently. */
 const START_CONCURRENCY = 48
@@ -25,7 +25,10 @@ await Promise.all(
 )
 process.on('message', report)
 process.once('message', () =>
-  setInterval(changeOneInstance, 60_000 / (agents.flatMap(({ instances }) => instances).length * CHANGE_RATIO_PER_MINUTE)),
+  setInterval(
+    changeOneInstance,
+    60_000 / (agents.flatMap(({ instances }) => instances).length * CHANGE_RATIO_PER_MINUTE),
+  ),
 )
 process.on('disconnect', () => process.exit())
 report()

@@ -162,7 +162,11 @@ async function measure(
   return { values, errors }
 }
 
-async function restartAll(cluster: BenchCluster, waitFraction: (fraction: number) => Promise<void>, beforeStop: (pid: number) => void): Promise<void> {
+async function restartAll(
+  cluster: BenchCluster,
+  waitFraction: (fraction: number) => Promise<void>,
+  beforeStop: (pid: number) => void,
+): Promise<void> {
   const restart = async (member: BenchMember, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> => {
     beforeStop(member.pid)
     await cluster.terminate(member, signal)

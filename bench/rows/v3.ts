@@ -5,13 +5,14 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { cpuMicros, privateBytes, writtenBytes } from '../cpu.ts'
-import type { BenchMetric, DeploymentContext, DeploymentJob, DeploymentKind, MetricValues } from '../row.ts'
+import type { BenchMetric, Deployment, DeploymentContext, DeploymentJob, DeploymentKind, MetricValues } from '../row.ts'
 import { buildProgram } from '../v3/deployment.ts'
 
 /** The fields of the load generator's spec that differ between rows. */
 interface Load {
   readonly workload: string
   readonly clients?: number
+  readonly isSpread?: boolean
   readonly keys?: number
   readonly valueBytes?: number
   readonly rate?: number
@@ -31,17 +32,37 @@ const DISK_METRIC: BenchMetric = { id: 'diskBytes', label: 'bytes to one disk, f
 const newClusters = (): DeploymentKind => ({ api: 'v3', hasTls: true })
 const SHARED = newClusters()
 
+/** With TLS and a client that needs a core, V8 takes this much longer to compile the write path. */
+const TLS_WARM_UP_FACTOR = 2.5
+/** The first load of a deployment has a longer warm-up. */
+const warmedUp = new WeakSet<Deployment>()
+
 export const v3Jobs: readonly DeploymentJob[] = [
   loadJob('v3put64', 'write 256 bytes, 64 clients', { workload: 'put' }),
+  loadJob('v3putspread', 'the same, on all members', { workload: 'put', isSpread: true }),
   loadJob('v3put1', 'write 256 bytes, one client', { workload: 'put', clients: 1 }),
   loadJob('v3get', 'read a key', { workload: 'get' }),
   loadJob('v3list', 'list a service', { workload: 'list' }),
   loadJob('v3qlist', 'list a service, linearizable', { workload: 'linearizableList' }),
-  loadJob('v3renew', "renew an agent's ten instances", { workload: 'renew' }),
-  loadJob('v3refresh800', 'refresh one key, 1,000 clients and 800 a second', { workload: 'refresh', clients: 1000, rate: 800 }),
+  loadJob('v3qlistspread', 'the same, on all members', { workload: 'linearizableList', isSpread: true }),
+  loadJob('v3renew', 'renew ten instances, 1,000 clients once a second', {
+    workload: 'renew',
+    clients: 1000,
+    rate: 1000,
+  }),
   loadJob('v3refresh64', 'refresh one key, 64 clients', { workload: 'refresh' }),
   loadJob('v3refresh1', 'refresh one key, one client', { workload: 'refresh', clients: 1 }),
-  loadJob('v3notify', 'a change reaches a watcher on a follower', { workload: 'watch', clients: 1, rate: 50 }),
+  loadJob('v3refresh800', 'refresh one key, 1,000 clients and 800 a second', {
+    workload: 'refresh',
+    clients: 1000,
+    rate: 800,
+  }),
+  loadJob('v3notify', 'a change reaches a watcher on a follower', {
+    workload: 'watch',
+    clients: 1,
+    rate: 50,
+    isSpread: true,
+  }),
   loadJob('v3watch', 'a change reaches 1,000 watchers', { workload: 'watch', clients: 1000 }),
   loadJob('v3register', 'register an instance', { workload: 'register' }),
   loadJob('v3put4k', 'write 4 KiB', { workload: 'put', keys: 1000, valueBytes: 4096 }),
@@ -85,8 +106,8 @@ function loadJob(name: string, title: string, load: Load): DeploymentJob {
 async function generateLoad(context: DeploymentContext, load: Load): Promise<MetricValues> {
   const { deployment, workspace, workload } = context
   const { pids, url, tls } = deployment
-  const isFirstLoad = !loaded.has(deployment)
-  loaded.add(deployment)
+  const isFirstLoad = !warmedUp.has(deployment)
+  warmedUp.add(deployment)
   const spec = {
     store: deployment.label.startsWith('etcd') ? 'etcd' : 'muster',
     endpoints: [url, ...(tls?.followerUrls ?? [])],
@@ -94,7 +115,7 @@ async function generateLoad(context: DeploymentContext, load: Load): Promise<Met
     clients: 64,
     keys: 10_000,
     valueBytes: 256,
-    warmUpSeconds: isFirstLoad ? workload.clusterWarmUpSeconds : workload.warmUpSeconds,
+    warmUpSeconds: isFirstLoad ? workload.clusterWarmUpSeconds * TLS_WARM_UP_FACTOR : workload.warmUpSeconds,
     seconds: workload.seconds,
     ...load,
   }
@@ -114,9 +135,6 @@ async function generateLoad(context: DeploymentContext, load: Load): Promise<Met
   }
   throw new Error('the load generator ended without a result; its message is above')
 }
-
-/** The deployments that have had a load. The first load has a longer warm-up. */
-const loaded = new WeakSet<object>()
 
 function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length

@@ -19,9 +19,11 @@ import (
 type spec struct {
 	// "muster" or "etcd".
 	Store string
-	// The leader comes first. Clients are spread over the endpoints, with one connection each.
+	// The leader comes first.
 	Endpoints []string
-	CA        string
+	// Whether the clients use all members, or only the leader. Each has its own connection.
+	IsSpread bool
+	CA       string
 	// A key of `workloads`.
 	Workload   string
 	Clients    int
@@ -80,9 +82,16 @@ func run(s spec, operations []operation, seconds float64) []time.Duration {
 
 // Returns the connection of one client.
 func (s spec) connect(client int) store {
+	if s.IsSpread {
+		return s.connectTo(client % len(s.Endpoints))
+	}
+	return s.connectTo(0)
+}
+
+func (s spec) connectTo(member int) store {
 	roots := x509.NewCertPool()
 	require(roots.AppendCertsFromPEM([]byte(s.CA)), "the spec has no CA")
-	endpoint, config := s.Endpoints[client%len(s.Endpoints)], &tls.Config{RootCAs: roots}
+	endpoint, config := s.Endpoints[member], &tls.Config{RootCAs: roots}
 	if s.Store == "etcd" {
 		return connectToEtcd(endpoint, config)
 	}

@@ -77,11 +77,6 @@ func eachClient(prepare func(s spec, c store, client int) func()) func(spec) []o
 	return func(s spec) []operation {
 		operations := make([]operation, s.Clients)
 		inParallel(s.Clients, func(client int) { operations[client] = timed(prepare(s, s.connect(client), client)) })
-		// Every member has applied the prepared keys once it has answered a linearizable read.
-		s.connect(0).put("/barrier/key", "")
-		for member := range s.Endpoints {
-			s.connect(member).list("/barrier", true)
-		}
 		return operations
 	}
 }
@@ -96,7 +91,7 @@ func listing(isLinearizable bool) func(spec) []operation {
 	})
 }
 
-// One client writes at the leader. The latency ends when every watcher has the change. The first watcher is on a follower.
+// One client writes at the leader. The latency ends when every watcher has the change. If they are spread, the first is on a follower.
 func watching(s spec) []operation {
 	key := "/watch/" + rand.Text()
 	arrivals := make(chan time.Time, s.Clients)
