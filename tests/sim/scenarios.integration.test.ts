@@ -485,7 +485,11 @@ describe('clocks and TTLs', () => {
     for (const follower of followers) world.restart(follower)
     const next = await mustAgree(world, world.members)
     // A member that has just started applies the key once its first entry as leader is committed.
-    await world.mustReach('the leader applies nothing', () => next.replica?.store.appliedTerm === next.replica?.term, 100)
+    await world.mustReach(
+      'the leader applies nothing',
+      () => next.replica?.store.appliedTerm === next.replica?.term,
+      100,
+    )
     expect(next.replica?.store.tree.find('/t')?.value).toBe('alive')
     await world.mustReach('the key stays', () => world.judge.expiry.expiredCount === 1, 600)
     await end(world)

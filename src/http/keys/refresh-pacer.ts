@@ -6,7 +6,7 @@
  */
 import { Batcher } from '../../platform/batcher.ts'
 
-const DELAY_MS_MAX = 50
+const DELAY_MS_MAX = 100
 /** A client that refreshes one key after the other makes no pauses, and so never waits. */
 const PAUSE_FRACTION = 1 / 10
 /** A key that is about to expire is refreshed at once. */

@@ -23,8 +23,8 @@ function delaysAfter(pausesMs: readonly number[], ttlLeftMs = 30_000, isAlone = 
   })
 }
 
-test('a client that has paused twice waits for a tenth of its pause, and for 50 ms at most', () => {
-  expect(delaysAfter([0, 200, 200, 10_000, 10_000])).toEqual([0, 0, 20, 20, 50])
+test('a client that has paused twice waits for a tenth of its pause, and for 100 ms at most', () => {
+  expect(delaysAfter([0, 200, 200, 10_000, 10_000])).toEqual([0, 0, 20, 20, 100])
 })
 
 test('a client that refreshes its keys one after the other never waits, not even for the first', () => {

@@ -37,7 +37,7 @@ export const HISTORY_ROWS = optionGroup('History', {
     defaultValue: '10000',
     min: 1,
     max: 10_000_000,
-    help: 'How many applied entries the log keeps for members that fall behind. A member that is further behind gets a snapshot. Too low: every hiccup takes a snapshot. Too high: more memory. A value below 10000 also makes checkpoints more frequent.',
+    help: 'How many applied entries the log keeps for members that fall behind. A member that is further behind gets a snapshot. Too low: every hiccup takes a snapshot. Too high: more memory while a member is down. A value below 10000 also makes checkpoints more frequent.',
   },
   eventHistory: {
     flag: 'event-history',
