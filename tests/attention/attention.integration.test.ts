@@ -58,15 +58,15 @@ test('lists a crash loop even while the program is running, and clears it after 
   for (let crashes = 0; crashes < 3; crashes += 1) {
     const { exited, port } = await copy('--id one')
     await passing(1)
-    expect(await listed()).toBe('')
+    // The report of the last crash stays in its group for a second. A crash loop would stay listed.
+    await soon().toBe('')
     await Promise.allSettled([exited, fetch(`http://127.0.0.1:${port}/crash`)])
   }
   const last = await copy('--id one')
   await passing(1)
-  expect(await listed()).toMatch(/^warning: Service loop has crashed at least 3 times .*status 7$/)
+  await soon().toMatch(/^warning: Service loop has crashed at least 3 times .*status 7$/)
   last.kill('SIGTERM')
   await last.exited
-  // The report of the last crash stays in its group for a second.
   await soon().toBe('')
 })
 
