@@ -5,6 +5,8 @@ import process from 'node:process'
 import type { Contender } from './contenders.ts'
 import { generatorName } from './load.ts'
 
+const GO_MOD = new URL('v3/go.mod', import.meta.url)
+
 /** Returns the description as labelled values, in the order in which they are printed. */
 export function describeMachine(contenders: readonly Contender[]): Readonly<Record<string, string>> {
   const [first] = cpus()
@@ -16,6 +18,7 @@ export function describeMachine(contenders: readonly Contender[]): Readonly<Reco
     system: `Linux ${release()}, ${distribution()}`,
     'Node.js': process.versions.node,
     load: `${generatorName()} on the same machine; load average before ${loads.join(' ')}`,
+    'rows v3': `load from Go, against etcd ${/etcd\/server\/v3 v(\S+)/.exec(readFileSync(GO_MOD, 'utf8'))?.[1]}`,
     ...Object.fromEntries(contenders.map(({ label, version }) => [label, version])),
   }
 }
