@@ -24,6 +24,16 @@ describe('the driver', () => {
     expect(counts).toEqual([0, 0, 0, 1, 1, 2])
   })
 
+  test('ticks once in a heartbeat interval while the member is idle, and at every tick again after a write', async () => {
+    using intervals = vi.spyOn(globalThis, 'setInterval')
+    const { replica, write } = await startDriven()
+    await expect.poll(() => replica.ticksPerCall).toBe(5)
+    expect(intervals).toHaveBeenCalledWith(expect.any(Function), 50)
+    intervals.mockClear()
+    await write('/a')
+    expect(intervals).toHaveBeenCalledWith(expect.any(Function), 10)
+  })
+
   test("completes writes, including one submitted from another write's callback", async () => {
     const { replica, write } = await startDriven()
     expect(await write('/a')).toMatchObject({ ok: true })

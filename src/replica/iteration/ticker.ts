@@ -56,7 +56,7 @@ export class Ticker {
       this.#promotion.proposeIfDue(raft, store.members, iterationClock.beganMs, requests.changeProposer.toProposal)
   }
 
-  /** Call this in each iteration, after its proposals. Idling begins only at a tick, or a member that often wakes would never get one. */
+  /** Call this in each iteration, after its proposals. Idling begins only at a tick, since each change of pace restarts the timer. */
   updatePace(hasTicked: boolean, isLeader: boolean): void {
     if (!hasTicked && !this.#isIdle) return
     const { raft, store, waiters, iterationClock } = this.#parts

@@ -9,7 +9,7 @@ import type { Index } from '../../raft/types.ts'
 
 /** How long the news of a commit waits for the next entries during a run. A longer pause ends the run. */
 export const COMMIT_DELAY_MS = 2
-/** A client that waits for its own event before each write looks like a run too. This way only one of its writes in so many is delayed. */
+/** A client that waits for an event before each write also makes a run. Its first delayed event ends that run, so few of its events wait. */
 const RUN_LENGTH_MIN = 16
 
 export class CommitAnnouncer {
