@@ -90,8 +90,8 @@ export class Driver {
   }
 
   /**
-   * The replica calls this when followers have not been sent a commit index yet. That happens during a run of writes, whose next entries carry it. So each commit
-   * restarts the timer, which would otherwise fire between two writes of a steady writer and cost four messages.
+   * The replica calls this when followers have not been sent a commit index yet. That happens during a run of writes, whose next entries
+   * carry it. Each commit restarts the timer, which would otherwise fire between two writes of the run and cost four messages.
    */
   readonly scheduleCommitBroadcast = (commitIndex: number): void => {
     if (commitIndex === this.#unsentCommitIndex) return
