@@ -84,31 +84,29 @@ export class LargeProposals {
   }
 
   /**
-   * Picks the next batch. Held-back proposals and `own` take turns to go first, and the others fill it up.
+   * Picks the next batch, alternating between held-back proposals and `own`.
    *
    * @param own This member's waiting large proposals, in order.
-   * @returns Followers' messages, and the number of leading `own` proposals. Undefined if nothing is waiting.
+   * @returns The number of leading `own` proposals to append, or a follower's message, or undefined if nothing is waiting.
    */
-  nextBatch(own: readonly Proposal[]): { readonly held: readonly Propose[]; readonly ownCount: number } | undefined {
-    let bytes = 0
-    const countFitting = <T>(items: readonly T[], size: (item: T) => number): number => {
-      let count = 0
-      for (const item of items) {
-        if (bytes > 0 && bytes + size(item) > this.#bounds.batchBytesMax) break
-        bytes += size(item)
-        count += 1
-      }
-      return count
+  nextBatch(own: readonly Proposal[]): { readonly localCount: number } | Propose | undefined {
+    const [held] = this.#heldBack
+    if (held !== undefined && (own.length === 0 || !this.#prefersOwn)) {
+      this.#prefersOwn = true
+      this.#heldBack.shift()
+      this.#heldBytes -= bytesOf(held.proposals)
+      return held
     }
-    const countOwn = (): number => countFitting(own, ({ data }) => data.length)
-    const ownFirst = this.#prefersOwn ? countOwn() : undefined
-    const heldCount = countFitting(this.#heldBack, ({ proposals }) => bytesOf(proposals))
-    const ownCount = ownFirst ?? countOwn()
-    if (bytes === 0) return undefined
-    const held = this.#heldBack.splice(0, heldCount)
-    for (const { proposals } of held) this.#heldBytes -= bytesOf(proposals)
-    this.#prefersOwn = heldCount > 0 && !ownFirst
-    return { held, ownCount }
+    if (own.length === 0) return undefined
+    this.#prefersOwn = false
+    let bytes = 0
+    let localCount = 0
+    for (const { data } of own) {
+      bytes += data.length
+      if (localCount > 0 && bytes > this.#bounds.batchBytesMax) break
+      localCount++
+    }
+    return { localCount }
   }
 
   /** Records that a batch ending at `lastIndex` was appended. */

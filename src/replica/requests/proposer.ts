@@ -52,9 +52,9 @@ export class Proposer {
     if (!this.#largeProposals.mayAppend(this.#raft.term, nowMs, writtenIndex)) return
     const next = this.#largeProposals.nextBatch(own.map((waiter) => waiter.proposal))
     if (next === undefined) return
-    for (const message of next.held) this.#raft.step(message)
-    if (next.ownCount > 0) this.#submit(own.slice(0, next.ownCount))
-    this.#largeProposals.markAppended(nowMs, this.#raft.lastIndex)
+    if ('localCount' in next) this.#submit(own.slice(0, next.localCount))
+    else this.#raft.step(next)
+    this.#largeProposals.markAppended(nowMs, this.#raft.status().lastIndex)
   }
 
   #submit(waiters: readonly WriteWaiter[]): void {

@@ -26,8 +26,6 @@ function propose(term: number, ...proposals: readonly Proposal[]): Propose {
   return { kind: 'propose', from: FOLLOWER, to: LEADER, term, proposals }
 }
 
-const forwarded = (...held: readonly Propose[]) => ({ held, ownCount: 0 })
-
 test('TTL renewals are never throttled, however many share an entry', () => {
   const data = encodeCommand(command.renew(Array(1000).fill('/services/web/one'), 30_000))
   const message = propose(1, { ...proposal(1, 0), data })
@@ -43,8 +41,8 @@ describe('proposals forwarded by a follower', () => {
     expect(large.holdBackLarge(propose(1, proposal(4, 200)))).toBeUndefined()
     expect(large.mayAppend(1, 0, 0)).toBe(true)
     expect([large.nextBatch([]), large.nextBatch([]), large.nextBatch([])]).toEqual([
-      forwarded(propose(1, proposal(2, 11))),
-      forwarded(propose(1, proposal(4, 200))),
+      propose(1, proposal(2, 11)),
+      propose(1, proposal(4, 200)),
       undefined,
     ])
   })
@@ -53,11 +51,11 @@ describe('proposals forwarded by a follower', () => {
     const large = new LargeProposals(BOUNDS)
     for (const seq of [1, 2, 3]) large.holdBackLarge(propose(1, proposal(seq, 150)))
     large.mayAppend(1, 0, 0)
-    expect(large.nextBatch([])).toEqual(forwarded(propose(1, proposal(1, 150))))
+    expect(large.nextBatch([])).toEqual(propose(1, proposal(1, 150)))
     large.holdBackLarge(propose(1, proposal(4, 150)))
     expect([large.nextBatch([]), large.nextBatch([]), large.nextBatch([])]).toEqual([
-      forwarded(propose(1, proposal(2, 150))),
-      forwarded(propose(1, proposal(4, 150))),
+      propose(1, proposal(2, 150)),
+      propose(1, proposal(4, 150)),
       undefined,
     ])
   })
@@ -73,17 +71,17 @@ describe('proposals forwarded by a follower', () => {
   })
 })
 
-test('local and forwarded large proposals take turns to go first, and share a batch up to the size limit', () => {
+test('local and forwarded large proposals alternate, and local ones are batched up to the size limit', () => {
   const large = new LargeProposals(BOUNDS)
-  const held = [1, 2, 3].map((seq) => propose(0, proposal(seq, 50)))
-  for (const message of held) large.holdBackLarge(message)
+  for (const seq of [1, 2]) large.holdBackLarge(propose(0, proposal(seq, 50)))
   const own = [proposal(7, 50), proposal(8, 50), proposal(9, 50)]
-  expect([large.nextBatch(own), large.nextBatch(own), large.nextBatch(own.slice(2))]).toEqual([
-    forwarded(held[0], held[1]),
-    { held: [], ownCount: 2 },
-    { held: [held[2]], ownCount: 1 },
+  expect([large.nextBatch(own), large.nextBatch(own), large.nextBatch(own), large.nextBatch(own.slice(2))]).toEqual([
+    propose(0, proposal(1, 50)),
+    { localCount: 2 },
+    propose(0, proposal(2, 50)),
+    { localCount: 1 },
   ])
-  expect(large.nextBatch([proposal(10, 500)])).toEqual({ held: [], ownCount: 1 })
+  expect(large.nextBatch([proposal(10, 500)])).toEqual({ localCount: 1 })
 })
 
 test('a large proposal waits for the previous write, plus twice its duration if there is other traffic', () => {
