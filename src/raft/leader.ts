@@ -76,6 +76,7 @@ export function sendLeaderMessages(state: RaftState): void {
   } else if (isNewRound) {
     sendReadRound(state)
   }
+  state.reads.hasRoundJustEnded = false
   sendAppends(state)
 }
 

@@ -111,6 +111,7 @@ function finishReadRound(state: RaftState): void {
   const { reads } = state
   for (const { from, round } of reads.inFlightFollowerRequests) reply(state, from, round, reads.roundIndex)
   reads.inFlightFollowerRequests = []
+  reads.hasRoundJustEnded = true
   releaseReads(state, reads.roundIndex)
 }
 

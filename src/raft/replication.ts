@@ -40,10 +40,17 @@ export function sendHeartbeats(state: RaftState): void {
   }
 }
 
-/** Sends heartbeats to the voters only, to confirm the read round that just began. */
+/**
+ * Sends heartbeats to the voters only, to confirm the read round that just began.
+ *
+ * If one round follows the other, only the majority that confirmed the last one is asked. The next regular heartbeat goes to all, so a
+ * follower that fails delays one round by at most that interval.
+ */
 export function sendReadRound(state: RaftState): void {
+  const { round, hasRoundJustEnded } = state.reads
   for (const follower of state.followers) {
-    if (isVoter(state.membership, follower.id)) sendHeartbeat(state, follower)
+    const isSpare = hasRoundJustEnded && follower.readRound < round - 1
+    if (!isSpare && isVoter(state.membership, follower.id)) sendHeartbeat(state, follower)
   }
 }
 

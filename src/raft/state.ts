@@ -50,6 +50,8 @@ export interface PendingReads {
   round: number
   /** Leader: the commit index when the round began. */
   roundIndex: Index
+  /** Leader: whether a round has ended since the last batch. */
+  hasRoundJustEnded: boolean
   /** The last round number used. It starts at random, so that a reply from before a restart cannot match a new request. */
   lastRound: number
   /** Follower: ticks since the request was last sent. */
@@ -209,6 +211,7 @@ export function createState(config: RaftConfig, restored: PersistedRaftState): R
       inFlightFollowerRequests: [],
       round: 0,
       roundIndex: 0,
+      hasRoundJustEnded: false,
       lastRound: randomTicks(config, 2 ** 48),
       elapsed: 0,
     },

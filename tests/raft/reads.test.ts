@@ -60,10 +60,7 @@ describe('linearizable reads on the leader', () => {
     raft.step(make('heartbeatReply', { readRound: 1 }))
     expect(turn(raft)).toEqual(
       batch({
-        messages: [
-          heartbeat(1, { from: '1', to: '2', readRound: 2, replicatedIndex: 1 }),
-          heartbeat(1, { from: '1', to: '3', readRound: 2, replicatedIndex: 1 }),
-        ],
+        messages: [heartbeat(1, { from: '1', to: '2', readRound: 2, replicatedIndex: 1 })],
         reads: [{ context: 10, index: 1 }],
       }),
     )
@@ -71,6 +68,47 @@ describe('linearizable reads on the leader', () => {
     expect(raft.ready()).toBeUndefined()
     raft.step(make('heartbeatReply', { from: '3', readRound: 2 }))
     expect(turn(raft).reads).toEqual([{ context: 11, index: 1 }])
+  })
+
+  describe('when one round follows the other', () => {
+    const askedIn = (raft: ReturnType<typeof makeRaft>) => messagesOf(turn(raft), 'heartbeat').map(({ to }) => to)
+
+    /** Returns a leader whose first round is confirmed by `confirming`, while another read waits. */
+    function makeBusyLeader(voters: string, confirming: string) {
+      const raft = makeSettledLeader({ voters })
+      raft.requestRead(10)
+      turn(raft)
+      raft.requestRead(11)
+      for (const from of confirming) raft.step(make('heartbeatReply', { from, readRound: 1 }))
+      return raft
+    }
+
+    test.each([
+      ['123', '3'],
+      ['123', '23'],
+      ['12345', '35'],
+    ])('among the voters %s, it goes to those that confirmed the last one: %s', (voters, confirming) => {
+      expect(askedIn(makeBusyLeader(voters, confirming))).toEqual([...confirming])
+    })
+
+    test('the next heartbeat lets another follower take over from a silent one', () => {
+      const raft = makeBusyLeader('123', '3')
+      turn(raft)
+      ticks(raft, CONFIG.heartbeatTicks)
+      expect(askedIn(raft)).toEqual(['2', '3'])
+      raft.requestRead(12)
+      raft.step(make('heartbeatReply', { from: '2', readRound: 2 }))
+      expect(turn(raft)).toMatchObject({ reads: [{ context: 11 }], messages: [{ to: '2', readRound: 3 }] })
+    })
+
+    test('after a pause, all voters are asked again', () => {
+      const raft = makeBusyLeader('123', '3')
+      turn(raft)
+      raft.step(make('heartbeatReply', { from: '3', readRound: 2 }))
+      turn(raft)
+      raft.requestRead(12)
+      expect(askedIn(raft)).toEqual(['2', '3'])
+    })
   })
 
   test('a round is repeated with each heartbeat until a majority confirms it', () => {
