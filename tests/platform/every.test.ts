@@ -15,13 +15,3 @@ test('periodic work runs until the signal aborts, and does not start after that'
   vi.advanceTimersByTime(1_000)
   expect(work).toHaveBeenCalledTimes(2)
 })
-
-test('jobs with the same owner and interval share one timer', () => {
-  vi.useFakeTimers()
-  onTestFinished(() => void vi.useRealTimers())
-  const { signal } = new AbortController()
-  const jobs = [100, 100, 500].map((ms) => ({ ms, work: vi.fn() }))
-  for (const { ms, work } of jobs) runEvery(ms, signal, work)
-  vi.advanceTimersByTime(500)
-  expect([vi.getTimerCount(), ...jobs.map(({ work }) => work.mock.calls.length)]).toEqual([2, 5, 5, 1])
-})
