@@ -40,8 +40,6 @@ import {
 
 /** The disk is polled even without writes, since other programs fill it too. */
 const POLL_INTERVAL_MS = 1_000
-/** The data directory has hundreds of files, so an idle member measures them only this often. */
-const IDLE_SIZES_MS_MAX = 30_000
 /**
  * LevelDB writes new tables before it removes the old ones, so the disk briefly seems fuller than it is. The monitor therefore uses the
  * largest sum of free space and database size within this window.
@@ -122,8 +120,6 @@ export class DiskSpaceMonitor {
   #space: SpaceStatus = { stage: 'ample', limitedBy: 'disk', leftBytes: 0 }
   #measured: DiskMeasurement | undefined
   #hasPolled = false
-  /** The last measurement of the member's own files. */
-  #sizes: { atMs: number; writtenBytes: number; result: ReturnType<Database['sizes']> } | undefined
   #shortage: DiskShortage | undefined
   #allowance: WriteAllowance = 'all'
   /** The size of the writes that were admitted since the last measurement began. */
@@ -177,7 +173,7 @@ export class DiskSpaceMonitor {
 
   start(stopping: AbortSignal): void {
     this.#stopping = stopping
-    runEvery(POLL_INTERVAL_MS, stopping, () => this.poll(true))
+    runEvery(POLL_INTERVAL_MS, stopping, () => this.poll())
     void this.poll()
   }
 
@@ -218,15 +214,13 @@ export class DiskSpaceMonitor {
     return 'keysOnly'
   }
 
-  /** @param isRoutine Whether recent sizes of the files will do, if the member is idle and has ample space. */
-  async poll(isRoutine = false): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#isPolling || this.#stopping?.aborted) return
     this.#isPolling = true
     this.#repollAtBytes = Number.POSITIVE_INFINITY
     const claimedBytes = this.#claimedBytes
     const { writtenBytes } = this.#parts.disk
-    const isQuiet = writtenBytes === this.#sizes?.writtenBytes && this.stage === 'ample' && this.#shortage === undefined
-    const measured = await this.#measure(isRoutine && isQuiet)
+    const measured = await this.#measure()
     this.#isPolling = false
     this.#hasPolled = true
     if (measured === undefined || this.#stopping?.aborted) return
@@ -277,19 +271,15 @@ export class DiskSpaceMonitor {
     return this.#parts.disk.writtenBytes - writtenBytes
   }
 
-  async #measure(mayReuseSizes = false): Promise<DiskSample | undefined> {
+  async #measure(): Promise<DiskSample | undefined> {
     const { disk, measureDiskSpace, replica } = this.#parts
     try {
-      const atMs = performance.now()
-      if (!mayReuseSizes || this.#sizes === undefined || atMs - this.#sizes.atMs > IDLE_SIZES_MS_MAX)
-        this.#sizes = { atMs, writtenBytes: disk.writtenBytes, result: disk.sizes() }
-      const [diskSpace, sizes] = await Promise.all([measureDiskSpace(), this.#sizes.result])
+      const [diskSpace, sizes] = await Promise.all([measureDiskSpace(), disk.sizes()])
       if (diskSpace === undefined) return undefined
       const freeBytes = this.#maxRecentTotal(diskSpace.freeBytes + sizes.fileBytes) - sizes.fileBytes
       const storeBytes = replica.store.tree.bytes
       return { freeBytes, rawFreeBytes: diskSpace.freeBytes, diskBytes: diskSpace.totalBytes, ...sizes, storeBytes }
     } catch (error) {
-      this.#sizes = undefined
       // This is expected at shutdown, when the database is closed.
       this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
       return undefined

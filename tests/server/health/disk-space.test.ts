@@ -189,22 +189,3 @@ test('discards the event history only if most keys were deleted and the checkpoi
   expect(await stateAt(3)).toBe('deletes none')
   expect(await stateAt(10.5)).toBe('deletes enough')
 })
-
-test('an idle member checks the free space at each poll, but measures its own files only after a write', async () => {
-  const disk = new FakeDisk()
-  const sizes = vi.spyOn(disk, 'sizes')
-  let freeBytes = 2 * GIB
-  disk.room = async () => ({ freeBytes, totalBytes: 2 * GIB })
-  const { watch } = watchOver(disk)
-  for (let poll = 0; poll < 3; poll += 1) await watch.poll(true)
-  expect(sizes).toHaveBeenCalledTimes(1)
-  disk.write(1)
-  await watch.poll(true)
-  expect(sizes).toHaveBeenCalledTimes(2)
-
-  freeBytes = MIB
-  const laterMs = performance.now() + 5_000
-  using _clock = vi.spyOn(performance, 'now').mockReturnValue(laterMs)
-  await watch.poll(true)
-  expect([watch.stage, sizes.mock.calls.length]).toEqual(['out', 2])
-})
