@@ -22,6 +22,11 @@ const YOUNG_FRACTION = 3 / 128
 const YOUNG_MIB_MAX = 96
 
 /**
+ * By default glibc gives each thread its own heap, whose free blocks no other thread can use. A single heap saves a member about 20 MiB,
+ * and costs no CPU. The launcher in the packages sets this too.
+ */
+const MALLOC_ENV = { MALLOC_ARENA_MAX: '1' }
+/**
  * Makes glibc return large blocks to the system when they are freed. That saves a busy member 50 MiB, which matters only with little
  * memory.
  */
@@ -47,7 +52,7 @@ export function setHeapLimit(configuredLimitBytes = 0): void {
   const otherNodeOptions = process.execArgv.slice(heapOptionsInUse.length)
   if (/--max-(old-space|heap)-size/.test(nodeOptions(otherNodeOptions)) || isReexecUnsafe(configuredLimitBytes > 0))
     return
-  const env = hasLittleMemory ? { ...LOW_MEMORY_MALLOC_ENV, ...process.env } : process.env
+  const env = { ...MALLOC_ENV, ...(hasLittleMemory && LOW_MEMORY_MALLOC_ENV), ...process.env }
   process.execve?.(
     process.execPath,
     [process.argv0, ...wantedOptions, ...otherNodeOptions, ...process.argv.slice(1)],

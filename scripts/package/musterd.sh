@@ -6,4 +6,6 @@ case $NODE_OPTIONS in
   *max[-_]old[-_]space[-_]size* | *max[-_]heap[-_]size*) heap= ;;
   *) heap=--max-old-space-size-percentage=80 ;;
 esac
+# One heap of malloc for all threads saves memory.
+export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-1}"
 exec "$here/lib/node" $heap "$here/app/dist/bin/musterd.js" "$@"

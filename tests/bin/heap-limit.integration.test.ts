@@ -1,5 +1,6 @@
 /** Tests that the server gives the V8 heap most of its available memory, unless doing so would override the user's configuration. */
 import { readFileSync } from 'node:fs'
+import { cp, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { HEAP_PERCENT, memoryLimitBytes } from '../../src/platform/supervisor/memory-limit.ts'
@@ -30,6 +31,24 @@ test('keeps a heap limit that the user set in NODE_OPTIONS', async () => {
 
 test('does not re-exec to raise the heap limit when an option refers to an open file descriptor', async () => {
   expect(await limitsOf(['--log-output', '/dev/fd/2'])).toEqual([])
+})
+
+test.for([
+  { chosen: undefined, expected: '1' },
+  { chosen: '4', expected: '4' },
+])('musterd and its launcher share one malloc arena unless the user chose: $chosen', async ({ chosen, expected }) => {
+  const env = { MALLOC_ARENA_MAX: chosen }
+  const report = `data:text/javascript,process.on('exit', () => console.error(process.env.MALLOC_ARENA_MAX))`
+  const musterd = startChild(NODE, ['--import', report, MUSTERD, '--version'], { env })
+
+  const folder = await scratchDir()
+  await cp(join(ROOT, 'scripts/package/musterd.sh'), join(folder, 'bin/musterd'))
+  await mkdir(join(folder, 'lib'))
+  await writeFile(join(folder, 'lib/node'), '#!/bin/sh\necho "$MALLOC_ARENA_MAX" >&2\n', { mode: 0o755 })
+  const launcher = startChild('sh', [join(folder, 'bin/musterd')], { env })
+
+  await Promise.all([musterd.exited, launcher.exited])
+  expect([musterd.stderr.trim(), launcher.stderr.trim()]).toEqual([expected, expected])
 })
 
 test('the packaged launcher script uses the same heap percentage as musterd', () => {
