@@ -19,7 +19,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
     find: '(refusal === undefined ? this.revalidate(done) : done(refusal))',
     put: 'done(refusal)',
     risks: 'data',
-    regression: { seed: 3, kind: 'revoking' },
+    regression: { seed: 12, kind: 'revoking' },
   },
   {
     name: 'a member that is behind the level of fences writes without one',

@@ -396,7 +396,7 @@ const READS_AND_CLOCK: readonly Bug[] = [
     find: 'if (stampMs > state.clockMs || state.clockTerm < state.term) state.clockMs = stampMs',
     put: 'if (stampMs > state.clockMs) state.clockMs = stampMs',
     risks: 'data',
-    regression: { seed: 747, kind: 'changing' },
+    regression: { seed: 244, kind: 'changing' },
     seenToo: 'tests/raft/follower.test.ts',
   },
   {
