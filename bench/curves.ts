@@ -2,8 +2,8 @@
  * `node bench/curves.ts`: measures how throughput, tail latency and memory change as one parameter grows, compared with etcd if it is on
  * PATH.
  *
- * Writes one chart per curve and a file with all numbers, on which `docs/capacity.md` is based. Each curve is measured for one contender
- * (muster or etcd) and immediately afterwards for the other. With several rounds, the medians are reported.
+ * Writes one chart per curve and a file with all numbers. Each curve is measured for one contender (muster or etcd) and immediately
+ * afterwards for the other. With several rounds, the medians are reported.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
