@@ -1,6 +1,9 @@
 /**
  * Measures the cost of a request with a token relative to one without a login (a guest's), and whether 5,000 clients with one token each
  * survive a restart of all members.
+ *
+ * Those clients share one process, which needs up to 15,000 file descriptors and most of a core. If it is starved of CPU, its renewals come
+ * late and the row loses registrations.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'
