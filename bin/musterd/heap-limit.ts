@@ -22,7 +22,7 @@ const YOUNG_FRACTION = 3 / 128
 const YOUNG_MIB_MAX = 96
 
 /**
- * By default glibc gives each thread its own heap, whose free blocks no other thread can use. A single heap saves a member about 20 MiB,
+ * By default glibc gives each thread its own heap, whose free blocks no other thread can use. A single heap saves a member 15 to 20 MiB,
  * and costs no CPU. The launcher in the packages sets this too.
  */
 const MALLOC_ENV = { MALLOC_ARENA_MAX: '1' }
