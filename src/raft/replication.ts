@@ -43,14 +43,14 @@ export function sendHeartbeats(state: RaftState): void {
 /**
  * Sends heartbeats to the voters only, to confirm the read round that just began.
  *
- * If one round follows the other, only the majority that confirmed the last one is asked. The next regular heartbeat goes to all, so a
- * follower that fails delays one round by at most that interval.
+ * A busy leader begins each round as soon as the last has ended. It then asks only the majority that confirmed that one. Regular heartbeats
+ * go to all, so a follower that fails delays one round by at most their interval.
  */
 export function sendReadRound(state: RaftState): void {
   const { round, hasRoundJustEnded } = state.reads
   for (const follower of state.followers) {
-    const isSpare = hasRoundJustEnded && follower.readRound < round - 1
-    if (!isSpare && isVoter(state.membership, follower.id)) sendHeartbeat(state, follower)
+    const isSkipped = hasRoundJustEnded && follower.readRound < round - 1
+    if (!isSkipped && isVoter(state.membership, follower.id)) sendHeartbeat(state, follower)
   }
 }
 
