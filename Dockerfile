@@ -26,7 +26,7 @@ COPY --from=build /image/muster /
 COPY --from=build --chown=1000:1000 /image/user /
 LABEL org.opencontainers.image.title=muster \
       org.opencontainers.image.description="A distributed key-value store for service discovery that speaks the etcd v2 API" \
-      org.opencontainers.image.version=1.3.0 \
+      org.opencontainers.image.version=2.0.0 \
       org.opencontainers.image.licenses=Apache-2.0
 # The second line has defaults as ETCD_ variables, so that whatever you say by flag or by either kind of variable comes before them.
 ENV PATH=/usr/local/bin:/usr/bin:/bin NODE_ENV=production

@@ -23,7 +23,7 @@ spec:
         # A native sidecar starts before the application and stops after it, so no call finds it missing.
         - name: ambassador
           restartPolicy: Always
-          image: registry.example.com/muster:1.3.0
+          image: registry.example.com/muster:2.0.0
           command: [muster, ambassador, --http, "web=127.0.0.1:8081", --status-addr, "0.0.0.0:9130"]
           env: &connection
             - { name: MUSTER_CONNECTION, value: /etc/muster/front.json }
@@ -65,7 +65,7 @@ spec:
           securityContext: *restricted
         # Not a native sidecar: it has to deregister before the application stops.
         - name: register
-          image: registry.example.com/muster:1.3.0
+          image: registry.example.com/muster:2.0.0
           command: [muster, register, front, --port, "8080", --check, /health, --check-interval, 1s]
           env: *connection
           resources: *resources

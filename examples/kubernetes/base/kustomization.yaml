@@ -7,4 +7,4 @@ resources:
 images:
   - name: muster
     newName: registry.example.com/muster
-    newTag: 1.3.0
+    newTag: 2.0.0
