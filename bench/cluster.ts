@@ -20,6 +20,7 @@ const POLL_MS = 20
 const V2_PROBES: Probes = {
   isServing: async (url) => [200, 201].includes(await put(`${url}/v2/keys/bench-ready`, 'yes')),
   isLeader: async (url, token) => (await getText(`${url}/v2/stats/self`, token)).text.includes('"StateLeader"'),
+  write: (url, key, value, dispatcher) => put(`${url}/v2/keys${key}`, value, undefined, dispatcher),
 }
 
 /** One member of a running cluster. */
@@ -97,13 +98,13 @@ export class BenchCluster {
   readonly contender: Contender
   /** The token used to query for the leader when auth is enabled. */
   token: string | undefined
+  readonly probes: Probes
   readonly #members: readonly MemberProcess[]
-  readonly #probes: Probes
 
   private constructor(contender: Contender, members: readonly MemberProcess[]) {
     this.contender = contender
     this.#members = members
-    this.#probes = contender.probes ?? V2_PROBES
+    this.probes = contender.probes ?? V2_PROBES
   }
 
   /**
@@ -155,7 +156,7 @@ export class BenchCluster {
     const deadline = Date.now() + START_MS_MAX
     while (Date.now() < deadline) {
       const answers = await Promise.all(
-        this.#members.map(({ clientUrl }) => this.#probes.isLeader(clientUrl, this.token).catch(() => false)),
+        this.#members.map(({ clientUrl }) => this.probes.isLeader(clientUrl, this.token).catch(() => false)),
       )
       const leaders = this.#members.filter((_, at) => answers[at])
       const [leader] = leaders
@@ -175,7 +176,7 @@ export class BenchCluster {
   async waitUntilServing(): Promise<void> {
     const deadline = Date.now() + START_MS_MAX
     for (const member of this.#members) {
-      while (!(await this.#probes.isServing(member.clientUrl).catch(() => false))) {
+      while (!(await this.probes.isServing(member.clientUrl).catch(() => false))) {
         if (!member.isRunning) throw new Error(`${member.options.name} ended: ${member.errorOutput().slice(-2000)}`)
         if (Date.now() > deadline) {
           throw new Error(`${member.options.name} accepts no writes: ${member.errorOutput().slice(-2000)}`)

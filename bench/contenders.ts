@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import process from 'node:process'
+import type { Dispatcher } from 'undici'
 
 /** The root of this checkout. */
 export const CHECKOUT_ROOT = resolve(import.meta.dirname, '..')
@@ -33,10 +34,12 @@ export interface Contender {
   readonly probes?: Probes
 }
 
-/** Questions to the member at a URL. */
+/** Requests to the member at a URL. */
 export interface Probes {
   isServing(url: string): Promise<boolean>
   isLeader(url: string, token: string | undefined): Promise<boolean>
+  /** Returns the HTTP status. */
+  write(url: string, key: string, value: string, dispatcher: Dispatcher): Promise<number>
 }
 
 /**

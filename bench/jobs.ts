@@ -1,6 +1,6 @@
 /**
  * Lists all benchmark jobs in the order in which they run. A job measures one or more rows of the results table. Jobs that share a cluster
- * come first, and jobs that kill members come last.
+ * come first. Jobs that kill members have clusters of their own.
  */
 
 import type { BenchRow, DeploymentJob, Job } from './row.ts'
@@ -9,7 +9,7 @@ import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
 import { discoveryJobs } from './rows/discovery.ts'
-import { failoverJobs } from './rows/failover.ts'
+import { failoverJobs, v3KillJob } from './rows/failover.ts'
 import { fleetJobs } from './rows/fleet.ts'
 import { recoveryJobs } from './rows/recovery.ts'
 import { coldStartJob, longValueJobs, requestJobs } from './rows/requests.ts'
@@ -25,6 +25,7 @@ import { watchJob } from './rows/watch.ts'
 /** All benchmark jobs. */
 export const JOBS: readonly (Job | DeploymentJob)[] = [
   ...v3Jobs,
+  v3KillJob,
   ...requestJobs,
   watchJob,
   ttlJob,

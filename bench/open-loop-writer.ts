@@ -6,7 +6,8 @@ import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Pool } from 'undici'
 import type { BenchMember } from './cluster.ts'
-import { put, REQUEST_MS_MAX, randomValue } from './requests.ts'
+import type { Probes } from './contenders.ts'
+import { REQUEST_MS_MAX, randomValue } from './requests.ts'
 
 /** The maximum number of writes in flight. Beyond it, the writer skips a write and counts it. */
 const IN_FLIGHT_MAX = 1024
@@ -29,11 +30,13 @@ export class OpenLoopWriter {
   /** The number of writes skipped because too many were in flight. */
   skipped = 0
   readonly #targets: readonly { readonly member: BenchMember; readonly pool: Pool }[]
+  readonly #probes: Probes
   readonly #timer: NodeJS.Timeout
   #startedCount = 0
   #inFlight = 0
 
-  constructor(members: readonly BenchMember[], everyMs: number) {
+  constructor(probes: Probes, members: readonly BenchMember[], everyMs: number) {
+    this.#probes = probes
     this.#targets = members.map((member) => ({
       member,
       pool: new Pool(member.clientUrl, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX }),
@@ -73,12 +76,7 @@ export class OpenLoopWriter {
       this.#inFlight -= 1
       this.writes.push({ member, beganMs, endedMs: performance.now(), outcome })
     }
-    put(
-      `${member.clientUrl}/v2/keys/bench/${this.#startedCount % KEYS}`,
-      randomValue(VALUE_BYTES),
-      undefined,
-      pool,
-    ).then(
+    this.#probes.write(member.clientUrl, `/bench/${this.#startedCount % KEYS}`, randomValue(VALUE_BYTES), pool).then(
       (status) => record(status < 300 ? 'written' : 'refused'),
       () => record('lost'),
     )

@@ -107,6 +107,8 @@ export interface DeploymentContext extends Pick<JobContext, 'workspace' | 'workl
 export interface DeploymentJob {
   readonly rows: readonly [BenchRow]
   readonly deploymentKind: DeploymentKind
+  /** Otherwise a change of the leader spoils the measurement. */
+  readonly stopsLeader?: boolean
   /** @throws Error if a response is incorrect. */
   measure(context: DeploymentContext): Promise<MetricValues>
 }

@@ -86,7 +86,7 @@ export class Runner {
       if (deployment === undefined) return this.#skip(job, at, round)
       this.#deployments.set(at, deployment)
       const values = await job.measure({ deployment, workspace: this.#workspace, workload: this.#options.workload })
-      if (!(await deployment.hasSameLeader())) throw new Error('the leader changed under load')
+      if (!job.stopsLeader && !(await deployment.hasSameLeader())) throw new Error('the leader changed under load')
       this.#record(at, round, { row, values, errors: [] })
     } catch (error) {
       this.#record(at, round, { row, values: {}, errors: [error instanceof Error ? error.message : String(error)] })

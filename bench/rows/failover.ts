@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { BenchCluster } from '../cluster.ts'
 import { OpenLoopWriter, type TimedWrite } from '../open-loop-writer.ts'
-import type { BenchRow, BenchSample, Job, JobContext } from '../row.ts'
+import type { BenchRow, BenchSample, DeploymentJob, Job, JobContext } from '../row.ts'
 import { median } from '../statistics.ts'
 
 const KILL_WRITE_INTERVAL_MS = 5
@@ -44,25 +44,45 @@ const sigtermRow: BenchRow = {
 
 /** Each of the two jobs stops the leader of a fresh cluster several times. */
 export const failoverJobs: readonly Job[] = [
-  { rows: [killRow], needsOwnCluster: true, run: (context) => repeat(killRow, context, killOnce) },
-  { rows: [sigtermRow], needsOwnCluster: true, run: (context) => repeat(sigtermRow, context, sigtermOnce) },
+  { rows: [killRow], needsOwnCluster: true, run: async (context) => [await repeat(killRow, context, killOnce)] },
+  {
+    rows: [sigtermRow],
+    needsOwnCluster: true,
+    run: async (context) => [await repeat(sigtermRow, context, sigtermOnce)],
+  },
 ]
+
+/** The row `kill9` against today's etcd, with TLS between the members. */
+export const v3KillJob: DeploymentJob = {
+  rows: [{ ...killRow, name: 'v3kill9' }],
+  deploymentKind: { api: 'v3', hasTls: true },
+  stopsLeader: true,
+  async measure({ deployment, workload }) {
+    const { values, errors } = await repeat(
+      killRow,
+      { cluster: deployment.cluster as BenchCluster, workload },
+      killOnce,
+    )
+    if (errors.length > 0) throw new Error(errors.join('; '))
+    return values
+  },
+}
 
 async function repeat(
   row: BenchRow,
-  { cluster, workload }: JobContext,
+  { cluster, workload }: Pick<JobContext, 'cluster' | 'workload'>,
   failOverOnce: (cluster: BenchCluster) => Promise<BenchSample>,
-): Promise<readonly BenchSample[]> {
+): Promise<BenchSample> {
   const samples: BenchSample[] = []
   for (let round = 0; round < workload.failovers; round++) samples.push(await failOverOnce(cluster))
   const ids = row.metrics.map((metric) => metric.id)
   const values = ids.map((id) => [id, median(samples.map((sample) => sample.values[id] ?? Number.NaN))] as const)
-  return [{ row: row.name, values: Object.fromEntries(values), errors: samples.flatMap((sample) => sample.errors) }]
+  return { row: row.name, values: Object.fromEntries(values), errors: samples.flatMap((sample) => sample.errors) }
 }
 
 async function killOnce(cluster: BenchCluster): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const writer = new OpenLoopWriter(await cluster.followers(), KILL_WRITE_INTERVAL_MS)
+  const writer = new OpenLoopWriter(cluster.probes, await cluster.followers(), KILL_WRITE_INTERVAL_MS)
   await sleep(WARM_UP_MS)
   const killedMs = performance.now()
   await cluster.terminate(leader, 'SIGKILL')
@@ -88,7 +108,7 @@ async function killOnce(cluster: BenchCluster): Promise<BenchSample> {
 
 async function sigtermOnce(cluster: BenchCluster): Promise<BenchSample> {
   const leader = await cluster.leader()
-  const writer = new OpenLoopWriter(cluster.members, SIGTERM_WRITE_INTERVAL_MS)
+  const writer = new OpenLoopWriter(cluster.probes, cluster.members, SIGTERM_WRITE_INTERVAL_MS)
   await sleep(WARM_UP_MS)
   const sigtermMs = performance.now()
   await cluster.terminate(leader, 'SIGTERM')

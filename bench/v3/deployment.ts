@@ -1,6 +1,7 @@
 /** Starts three members with TLS for the comparison with today's etcd. Go builds that etcd and the load generator from `go.mod`. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
+import { request } from 'undici'
 import { CHECKOUT_ROOT, type Contender, commonFlags } from '../contenders.ts'
 import { getText } from '../requests.ts'
 import type { Deployment } from '../row.ts'
@@ -46,6 +47,12 @@ function currentEtcd(): Contender {
     probes: {
       isServing: async (url) => (await getText(`${url}/health`)).status === 200,
       isLeader: async (url) => /^etcd_server_is_leader 1$/m.test((await getText(`${url}/metrics`)).text),
+      async write(url, key, value, dispatcher) {
+        const body = JSON.stringify({ key: btoa(key), value: btoa(value) })
+        const response = await request(`${url}/v3/kv/put`, { method: 'POST', body, dispatcher })
+        await response.body.dump()
+        return response.statusCode
+      },
     },
   }
 }
