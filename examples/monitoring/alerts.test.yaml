@@ -259,7 +259,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, job: muster, severity: critical }
             exp_annotations:
-              summary: The disk of m1 has 1GiB left; the member stops when it is full
+              summary: The disk of m1 has 1GiB left; the member refuses writes when it is full
               runbook: docs/monitoring.md#musterdiskfull
 
   - name: little is left of a huge disk, which is much

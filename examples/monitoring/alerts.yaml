@@ -75,7 +75,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left; the member stops when it is full
+          summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left; the member refuses writes when it is full
           runbook: docs/monitoring.md#musterdiskfull
 
       - alert: MusterDiskFilling
