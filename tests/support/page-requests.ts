@@ -68,10 +68,11 @@ function wrapped(line: string): string {
   return wrap(JSON.parse(line), '', '')
 }
 
-/** Fields that a member measures, or that depend on when it was asked. */
+/** Fields that a member measures, that depend on when it was asked, or that the test sets. */
 const MEASURED = [
   ...['raftIndex', 'lastIndex(?=":\\d+,"version)', 'dataBytes', 'diskBytes', 'diskFreeBytes', 'seconds'],
   ...['wallMs', 'leaderSinceMs', 'heardMs', 'startMs', 'fromMs', 'uptime', 'version', 'digest', 'watchers'],
+  'electionMs',
 ]
 
 /** An answer without its line breaks, and without what differs from run to run. */

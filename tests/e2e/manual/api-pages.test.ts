@@ -58,7 +58,8 @@ test.each([
   async ({ name, paths, leftOut }) => {
     const file = join(ROOT, 'docs', name)
     let page = readFileSync(file, 'utf8')
-    const server = await member({ legacyEndpoints: true })
+    // The pages show the term. A member that stalls for an election timeout begins a new one, so that timeout is long here.
+    const server = await member({ legacyEndpoints: true, electionTimeoutMs: 50_000 })
     const reader = new PageReader(server.peerUrls[0] ?? '')
     let at = 0
     for (const example of examplesOf(page)) {
