@@ -1,5 +1,5 @@
 /**
- * Converts keys into environment variables. docs/env.md describes the naming rules and the size limits.
+ * Converts keys into environment variables. docs/env.md describes the naming rules, and docs/errors.md the size limits.
  *
  * Shape keys, the hidden keys in which `muster apply` records the lists, order and types of a file, are skipped.
  */
