@@ -85,9 +85,9 @@ test('the docs index lists every page, and each page in its two reading lists li
 })
 
 test('each release in the changelog has its sections in the standard order', () => {
-  const groups = ['Security', 'Fixed', 'Added', 'Changed']
+  const groups = ['Before you upgrade', 'Security', 'Fixed', 'Added', 'Changed']
   for (const release of read('CHANGELOG.md').split(/^## /m).slice(1)) {
-    const found = [...release.matchAll(/^### (?!Before you upgrade|What 1\.0 keeps)(.*)/gm)].map(([, name]) => name)
+    const found = [...release.matchAll(/^### (Before you upgrade|.*)/gm)].map(([, name]) => name)
     expect(found).not.toEqual([])
     expect(found).toEqual(groups.filter((name) => found.includes(name)))
   }
