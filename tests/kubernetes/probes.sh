@@ -11,12 +11,12 @@ chmod +x "$work/bin/muster"
 as_reader() { [ -n "$1" ] && (cd "$example" && PATH=$work/bin:$PATH on_node timeout 600 bash -xc "$1"); }
 admin() { as_reader "./admin ${*@Q}"; }
 
-# recipe HEADING [NUMBER]: the first code block under that heading, or a later one.
+# recipe HEADING [NUMBER]: the first code block under that heading, or a later one. It is in the example's README, unless PAGE names another page.
 recipe() {
   awk -v heading="$1" -v wanted="${2:-1}" '
     /^#+ / && !inside { sub(/^#+ /, ""); found = $0 == heading }
     /^```/ { inside = !inside; number += found && inside; next }
-    found && inside && number == wanted' examples/kubernetes/README.md
+    found && inside && number == wanted' "${PAGE:-examples/kubernetes/README.md}"
 }
 follow() { as_reader "$(recipe "$@")"; }
 

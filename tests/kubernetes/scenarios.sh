@@ -228,6 +228,6 @@ last_release_starts() {
 }
 
 last_release_is_upgraded() {
-  follow 'From the manifests of 1.3.0' && until_true kubectl exec muster-0 -- muster status &&
+  PAGE=docs/upgrade.md follow 'Kubernetes manifests of 1.3.0' && until_true kubectl exec muster-0 -- muster status &&
     [ "$(kubectl exec muster-0 -- muster member list | grep -c 'peerURLs=http://muster-.\.muster-members\.old\.svc:2380')" = 3 ]
 }
