@@ -206,7 +206,7 @@ export class Lifecycle {
   }
 
   #desiredListing(): ListingState {
-    const starting = { kind: 'unlist', status: 'critical', reason: 'starting' } as const
+    const starting = { kind: 'unlist', status: 'critical', reason: 'starting', isStarting: true } as const
     if (this.#stopRequest !== undefined) return { kind: 'deregister', crash: this.#stopRequest.crash }
     if (this.#phase === 'new') return starting
     if (this.#phase === 'down') return { kind: 'unlist', status: 'critical', reason: this.#exitText }
@@ -215,7 +215,10 @@ export class Lifecycle {
     if (this.#settings.check !== 'always') return { kind: 'list' }
     if (this.#health === undefined) return starting
     const { status, output } = this.#health
-    if (status === 'critical') return { kind: 'unlist', status, reason: output, isByCheck: true }
+    if (status === 'critical') {
+      const failing = { kind: 'unlist', status, reason: output, isByCheck: true } as const
+      return this.#hasPassedCheck ? failing : { ...failing, isStarting: true }
+    }
     return status === 'warning' ? { kind: 'list', warning: output } : { kind: 'list' }
   }
 

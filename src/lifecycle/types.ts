@@ -80,6 +80,8 @@ export type ListingState =
       readonly reason: string
       /** Set if a failing health check is the reason for unlisting. */
       readonly isByCheck?: true
+      /** Set if the program is unlisted only because it has not passed its check since it was started. */
+      readonly isStarting?: true
     }
   /** Remove the program permanently. `crash` has the reason if the program has failed. */
   | { readonly kind: 'deregister'; readonly crash: string | undefined }

@@ -118,7 +118,7 @@ export class ProgramRegistration implements AsyncDisposable {
     if (reread !== undefined) signals.on(['SIGHUP'], () => void (supervisor.isRunning && registered.reload(reread)))
     if (isCheckedBySupervisor !== true)
       return void supervisor.once('start', () => supervisor.isRunning && registered.replace(services))
-    agent.overrideStatus({ status: 'critical', reason: 'waiting for its configuration' })
+    agent.overrideStatus({ status: 'critical', reason: 'waiting for its configuration', isStarting: true })
     registered.replace(
       services.map((one) => ({ ...one, check: undefined, initialStatus: 'passing', replacesOtherAddress: false })),
     )

@@ -31,7 +31,7 @@ export class FileServices {
       this.replace(services)
       this.#log.info({ services: services.length }, 'read the services again')
     } catch (error) {
-      this.#log.warn({ err: error }, 'cannot read the services again: the earlier ones stay announced')
+      this.#log.warn({ err: error }, 'cannot read the services again: the earlier ones stay registered')
     }
   }
 

@@ -11,7 +11,7 @@ import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
 import { isSameDiagnosis } from '../../platform/public-reason.ts'
 import { Checker } from './checks/checker.ts'
 import { checkName } from './checks/kinds.ts'
-import type { CheckResult } from './checks/result.ts'
+import { type CheckResult, failedCheckMessage } from './checks/result.ts'
 import type { AgentContext } from './context.ts'
 import type { LocalInstanceStatus } from './local-status.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
@@ -20,7 +20,10 @@ import { describeInstance, type Service } from './service.ts'
 import { StoredDrain } from './stored-drain.ts'
 
 /** A status that takes precedence over the instance's own health. The supervisor of the service's program sets it. */
-export type StatusOverride = Pick<ServiceInstance, 'status' | 'reason' | 'check'>
+export interface StatusOverride extends Pick<ServiceInstance, 'status' | 'reason' | 'check'> {
+  /** The program has not passed its check yet. Only the log tells this apart from a failure. */
+  readonly isStarting?: boolean
+}
 
 export class InstancePublisher {
   readonly #context: AgentContext
@@ -34,6 +37,8 @@ export class InstancePublisher {
   #health: CheckResult['status']
   /** The result of the last check. Undefined before the first one. */
   #diagnosis: CheckResult | undefined
+  /** Whether the instance has passed a check, or an external check has reported on it, since it got its present process. */
+  #hasVerdict: boolean
   /** Drained locally, through the control socket or the library. */
   #drained = false
   /** Critical for longer than `deregisterAfter`. */
@@ -68,6 +73,7 @@ export class InstancePublisher {
     this.#id = service.instance.id
     this.#health = health?.status ?? service.initialStatus
     this.#diagnosis = health
+    this.#hasVerdict = health !== undefined
     this.#drained = drained
     this.#status = drained ? 'draining' : (override?.status ?? this.#health)
     const collision = {
@@ -98,6 +104,12 @@ export class InstancePublisher {
 
   get #instance(): ServiceInstance {
     return { ...this.#service.instance, id: this.#id }
+  }
+
+  /** Records have no status for a start, and their readers of any release expect `critical`. In a log that word means a fault. */
+  #statusForLog(status: InstanceStatus): InstanceStatus | 'starting' {
+    const isStarting = this.#override === undefined ? !this.#hasVerdict : this.#override.isStarting === true
+    return status === 'critical' && isStarting ? 'starting' : status
   }
 
   get status(): LocalInstanceStatus {
@@ -137,15 +149,21 @@ export class InstancePublisher {
   overrideStatus(overrideStatus: StatusOverride | undefined): void {
     const { name, id } = this.#instance
     if (overrideStatus === this.#override || this.#closed) return
+    const before = this.#statusForLog(this.#status)
     this.#override = overrideStatus
     void this.#checker?.close()
     if (this.#service.check !== undefined) {
       this.#health = 'critical'
       this.#diagnosis = undefined
+      this.#hasVerdict = false
       if (overrideStatus === undefined) this.#startChecker()
     }
     this.#update()
-    this.#context.log.info({ name, id, status: this.#status, reason: overrideStatus?.reason }, 'the status has changed')
+    const status = this.#statusForLog(this.#status)
+    // The supervisor logs what a starting program is waiting for.
+    if (status === 'starting' && before === 'starting') return
+    const reason = status === 'starting' ? undefined : overrideStatus?.reason
+    this.#context.log.info({ name, id, status, reason }, 'the status has changed')
   }
 
   /** Starts or ends a local drain. A drain in the store stays. */
@@ -167,14 +185,21 @@ export class InstancePublisher {
     return this.untilStored()
   }
 
-  /** Applies a health result, from the instance's own checker or from an external check. */
+  /** Applies the result of an external check. */
   reportHealth(result: CheckResult): void {
+    this.#hasVerdict = true
+    this.#applyHealth(result)
+  }
+
+  #applyHealth(result: CheckResult): void {
     if (this.#closed) return
+    this.#hasVerdict ||= result.status !== 'critical' || this.#health !== 'critical'
     const { name, id } = this.#instance
-    const fields = { name, id, status: result.status, reason: result.reason, output: result.output || undefined }
+    const status = this.#statusForLog(result.status)
+    const fields = { name, id, status, reason: result.reason, output: result.output || undefined }
     if (result.status !== this.#health) this.#context.log.info(fields, 'health has changed')
     else if (result.status !== 'passing' && !isSameDiagnosis(result, this.#diagnosis)) {
-      this.#context.log.info(fields, 'the check does not pass')
+      this.#context.log.info(fields, failedCheckMessage(status === 'starting'))
     }
     this.#health = result.status
     this.#diagnosis = result
@@ -198,6 +223,7 @@ export class InstancePublisher {
       if (!staysHealthy) {
         this.#health = service.initialStatus
         this.#diagnosis = undefined
+        this.#hasVerdict = false
       }
       this.#start()
     }
@@ -259,7 +285,7 @@ export class InstancePublisher {
     void this.#registration.close(false, 0)
     void this.#storedDrain.close()
     this.#id = this.#service.fallbackId ?? this.#id
-    this.#context.log.info({}, `the default id is in use: announcing ${describeInstance(this.#instance)}`)
+    this.#context.log.info({}, `the default id is in use: registering ${describeInstance(this.#instance)}`)
     this.#lastPublishedJson = undefined
     this.#registration = new Registration(this.#context)
     this.#storedDrain = new StoredDrain(this.#instance, this.#context, () => this.#update())
@@ -284,8 +310,8 @@ export class InstancePublisher {
 
   #start(): void {
     const { check } = this.#service
-    const status = this.#override?.status ?? this.#health
-    this.#context.log.info({ status }, `announcing ${describeInstance(this.#instance)}`)
+    const status = this.#statusForLog(this.#override?.status ?? this.#health)
+    this.#context.log.info({ status }, `registering ${describeInstance(this.#instance)}`)
     if (check?.target.kind === 'http' && check.target.url.includes('#')) {
       this.#context.log.warn(
         {},
@@ -301,7 +327,7 @@ export class InstancePublisher {
     if (check === undefined) return
     const initialStatus = this.#health === 'critical' ? 'critical' : 'passing'
     this.#checker = new Checker({ ...check, initialStatus }, this.#context.checkSemaphore, (result) =>
-      this.reportHealth(result),
+      this.#applyHealth(result),
     )
   }
 
@@ -365,7 +391,10 @@ export class InstancePublisher {
 
   #statusReason(): Pick<ServiceInstance, 'reason' | 'check'> {
     if (this.#drainReason !== undefined) return { reason: this.#drainReason }
-    if (this.#override !== undefined) return this.#override
+    if (this.#override !== undefined) {
+      const { isStarting: _, ...stored } = this.#override
+      return stored
+    }
     if (this.#status === 'passing' || this.#diagnosis === undefined) return {}
     const { reason, check = this.#service.check && checkName(this.#service.check.target) } = this.#diagnosis
     return { reason, ...(check === undefined ? {} : { check }) }

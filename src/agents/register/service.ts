@@ -128,7 +128,7 @@ export function withUpdatedAddress(service: Service, log: AgentLog): Service | u
   const instance = { ...service.instance, host }
   log.info(
     { from: service.instance.host },
-    `the address of this machine has changed: announcing ${describeInstance(instance)}`,
+    `the address of this machine has changed: registering ${describeInstance(instance)}`,
   )
   return {
     ...service,

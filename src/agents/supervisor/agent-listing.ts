@@ -20,9 +20,10 @@ export function agentListing(agent: Agent, deregisters: boolean, check?: HealthC
     async publish(state: ListingState) {
       if (state.kind === 'deregister') return void (await agent.close(deregisters, state.crash))
       const checkField = check && { check: checkName(check.target) }
-      if (state.kind === 'unlist')
-        agent.overrideStatus({ status: state.status, reason: state.reason, ...(state.isByCheck && checkField) })
-      else if (state.warning === undefined) agent.overrideStatus(undefined)
+      if (state.kind === 'unlist') {
+        const { status, reason, isByCheck, isStarting = false } = state
+        agent.overrideStatus({ status, reason, isStarting, ...(isByCheck && checkField) })
+      } else if (state.warning === undefined) agent.overrideStatus(undefined)
       else agent.overrideStatus({ status: 'warning', reason: state.warning, ...checkField })
       await agent.untilStored()
     },

@@ -20,7 +20,7 @@ import { TIMER_MS_MAX } from '../../platform/sleeper.ts'
 import type { AgentLog } from '../log.ts'
 import type { HealthCheck } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
-import type { CheckResult } from '../register/checks/result.ts'
+import { type CheckResult, failedCheckMessage } from '../register/checks/result.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { PortProbe } from './port-probe.ts'
 import { Program, type ProgramOptions, report } from './program.ts'
@@ -306,8 +306,10 @@ export class Supervisor extends EventEmitter<{ start: []; step: [] }> {
 
   #startChecks(id: number): void {
     const { check, log } = this.#options
-    const logOutput = ({ reason, output }: CheckResult): void => {
-      if (output) log?.info({ reason, output }, 'the check does not pass')
+    let hasPassed = false
+    const logOutput = ({ status, reason, output }: CheckResult): void => {
+      hasPassed ||= status !== 'critical'
+      if (output || !hasPassed) log?.info({ reason, output: output || undefined }, failedCheckMessage(!hasPassed))
     }
     const onEach = (health: HealthResult): void => this.#step({ kind: 'checked', id, health })
     this.#portProbe?.requireAnswer()

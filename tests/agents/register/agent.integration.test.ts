@@ -13,6 +13,8 @@ import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import { resolveRegistrationOptions } from '../../../src/catalog/settings.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
+import { freePort } from '../../support/free-port.ts'
+import { RecordedLog } from '../../support/peer-members.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 function rig(options: Partial<RegisterAgentOptions> = {}) {
@@ -287,4 +289,20 @@ test('sends at most eight concurrent requests to a store that has not responded 
   await agent.untilStored()
   expect(asked).toBe(8)
   expect(store.keys.size).toBe(200)
+})
+
+test('an instance is logged as starting until its check has passed, and as critical only after that', async () => {
+  const [log, port] = [new RecordedLog(), await freePort()]
+  const { store, agent } = rig({ log })
+  const logged = () => log.lines.map(({ fields, message }) => `${fields.status}: ${message}`)
+  agent.replace([service('a', '1', { host: '127.0.0.1', port, check: { tcp: true, interval: 0.1 } })])
+  await expect.poll(logged).toContain('starting: waiting for the health check to pass')
+  await agent.untilStored()
+  expect(JSON.parse(store.keys.get('/services/a/_meta/1'))).toMatchObject({ status: 'critical' })
+  const server = createServer().listen(port, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await expect.poll(logged).toContain('passing: health has changed')
+  expect(logged().join()).not.toContain('critical')
+  server.close()
+  await expect.poll(logged).toContain('critical: health has changed')
 })

@@ -49,7 +49,12 @@ export class Fleet {
   async restartSidecars() {
     const flags = ['--port', `${this.port}`, '--ttl', `${TTL_S}`, '--check', '/', '--tags', routeTags('web').join()]
     const restart = (host) =>
-      this.#restart(host, ['register', 'web', '--id', host, '--host', host, ...flags], /announcing/, 'relayed')
+      this.#restart(
+        host,
+        ['register', 'web', '--id', host, '--host', host, ...flags],
+        /registering|announcing/,
+        'relayed',
+      )
     await Promise.all(HOSTS.map(restart))
   }
 

@@ -79,7 +79,7 @@ test('an old agent that exits does not deregister a newer agent with the same id
   const next = start(...words, '--tags', 'new')
   const record = async () => (await read('/services/first/_meta/a')) ?? ''
   await eventually('the new one', async () => (await record()).includes('"tags":["new"]'))
-  await next.untilOutput(/announcing/)
+  await next.untilOutput(/registering/)
   old.kill('SIGTERM')
   expect((await old.exited).code).toBe(0)
   expect(await read('/services/first/a')).toBe('10.0.0.5:8080')
@@ -207,7 +207,7 @@ test('the services file is reloaded on SIGHUP, and an invalid file changes nothi
   await eventually('both', async () => (await read('/services/file/i1')) && (await read('/services/file/i2')))
   await writeFile(file, 'services: 7')
   agent.kill('SIGHUP')
-  await agent.untilOutput(/the earlier ones stay announced/)
+  await agent.untilOutput(/the earlier ones stay registered/)
   expect(await read('/services/file/i1')).toBeDefined()
   await writeFile(file, services(2, 3))
   agent.kill('SIGHUP')
