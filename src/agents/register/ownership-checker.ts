@@ -65,6 +65,13 @@ export class OwnershipChecker {
     return since !== '' && since < this.#firstSince ? undefined : { path: key.path, value }
   }
 
+  /** Whether the stored value is one that this instance had earlier, as in a restored backup. */
+  isEarlierVersion(key: RegistrationKey, found: StoredKey): boolean {
+    if (found.directory || isWrittenByHand(key, found.permanent)) return false
+    const since = sinceOf(found.value)
+    return this.#isOurValue(key.path, found.value) || (since !== '' && since < this.#firstSince)
+  }
+
   /** Reads these keys to find another registration. @throws ClientError; the signal's reason. */
   async findOtherOwner(keys: Iterable<RegistrationKey>, signal: AbortSignal): Promise<OtherOwner | undefined> {
     for (const key of keys) {

@@ -8,9 +8,11 @@ import type { RegistrationKey } from '../../catalog/layouts/keys.ts'
 import type { AgentLog } from '../log.ts'
 import { isPermanentRejection } from './outage-log.ts'
 import type { OtherOwner, OwnershipChecker } from './ownership-checker.ts'
-import type { KeyStore, RefreshedKey } from './ports.ts'
+import type { KeyStore, RefreshedKey, StoredKey } from './ports.ts'
 import { hasSameAddress } from './previous-registration.ts'
 import type { WrittenKey, WrittenKeys } from './written-keys.ts'
+
+export const MISSING_MESSAGE = 'the registration has expired or was removed: registering again'
 
 export class Refresher {
   readonly #store: KeyStore
@@ -79,7 +81,7 @@ export class Refresher {
     ) {
       const otherOwner = found === undefined ? undefined : this.#ownership.otherOwnerAt(desired, found)
       if (otherOwner !== undefined) return otherOwner
-      this.#log.warn({ path }, 'the store differs: writing again')
+      this.#logRewrite(desired, found)
       this.#written.set(path, { key: desired, confirmed: false, possibleValues: written?.possibleValues ?? [] })
     }
     return undefined
@@ -97,16 +99,29 @@ export class Refresher {
   #handleRefreshed(key: RegistrationKey, found: RefreshedKey | undefined): void {
     const { path, kind, value } = key
     if (found === undefined) {
-      this.#log.warn({ path }, 'the registration was removed: registering again')
+      this.#logRewrite(key, found)
       // Mark all keys as unconfirmed, so that they are all written again in order.
       for (const [each, written] of this.#written) this.#written.set(each, { ...written, confirmed: false })
       return
     }
     if (kind !== 'instance' || (found.value === value && !found.directory)) return
+    if (found.clearedValue) this.#supportsRefresh = false
+    else this.#logRewrite(key, found)
     // Our refresh gave this hand-written value a TTL. Remember it as ours, or it would look like another agent's.
     if (found.permanent) this.#ownership.rememberValue({ ...key, value: found.value })
-    if (found.clearedValue) this.#supportsRefresh = false
-    else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
     this.#written.set(path, { key, confirmed: false, possibleValues: [value] })
+  }
+
+  /** Logs why a key is about to be written again. */
+  #logRewrite(key: RegistrationKey, found: StoredKey | undefined): void {
+    const { path } = key
+    if (found === undefined) this.#log.warn({ path }, MISSING_MESSAGE)
+    else if (this.#ownership.isEarlierVersion(key, found))
+      this.#log.info({ path }, 'the store has an earlier version of this registration, as after a restore: updating it')
+    else
+      this.#log.warn(
+        { path, value: found.value },
+        'another client has overwritten this registration: registering again',
+      )
   }
 }

@@ -21,7 +21,7 @@ import { isPermanentRejection, type OutageLog } from './outage-log.ts'
 import { hasOtherAddress, type OtherOwner, OwnershipChecker } from './ownership-checker.ts'
 import type { IdCollisionHandler, RegistrationState } from './ports.ts'
 import { hasKnownHealth } from './previous-registration.ts'
-import { Refresher } from './refresher.ts'
+import { MISSING_MESSAGE, Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
 import { WrittenKeys } from './written-keys.ts'
 
@@ -111,7 +111,7 @@ export class Registration implements Renewable {
   }
 
   onRecovered(): void {
-    this.#log.warn({ path: this.#desired[0]?.path }, 'the registration was removed: registering again')
+    this.#log.warn({ path: this.#desired[0]?.path }, MISSING_MESSAGE)
     // Permanent keys are not renewed, and are gone too if the store has come back empty.
     for (const key of this.#desired) if (key.kind === 'permanent') this.#written.markPending(key)
     this.#sleeper.wake()

@@ -243,3 +243,40 @@ test('a changed container port is written to the key that all instances share', 
   await registration.untilStored()
   expect(store.keys.get('/backends/api/port')).toBe('9090')
 })
+
+describe.each([
+  ['a refresh', {}],
+  ['a resync', { refreshMs: 100_000 }],
+])('a changed registration that is found by %s', (_, times) => {
+  const EARLIER = { ...API, since: '2026-01-01T00:00:00Z' }
+  const CURRENT = { ...API, since: '2026-01-02T00:00:00Z' }
+  const RESTORED = 'the store has an earlier version of this registration, as after a restore: updating it'
+
+  test.each([
+    [
+      'is its own earlier record is not blamed on another client',
+      [EARLIER, CURRENT],
+      API_META,
+      renderRecord(EARLIER),
+      RESTORED,
+    ],
+    ["is a predecessor's record is not blamed on another client", [CURRENT], API_META, renderRecord(EARLIER), RESTORED],
+    [
+      'has a foreign address is blamed on another client',
+      [CURRENT],
+      API_ADDRESS,
+      '10.0.0.9:1',
+      'another client has overwritten this registration: registering again',
+    ],
+  ])('and %s', async (_, instances, path, value, message) => {
+    const { store, registration, lines } = registrationRig(times)
+    for (const instance of instances) {
+      registration.setDesired(instance)
+      await registration.untilStored()
+    }
+    store.keys.set(path, value)
+    if ('refreshMs' in times) registration.resync()
+    await eventually('the repair', () => store.keys.get(path) !== value)
+    expect(lines).toEqual([expect.stringContaining(message)])
+  })
+})
