@@ -4,6 +4,44 @@ import type { AgentLog } from './log.ts'
 /** The most distinct reasons that are logged for one outage. */
 const REASONS_MAX = 32
 
+/** How long a failover may take. The loss of one member, even of the leader, is over sooner and is no outage of the store. */
+export const FAILOVER_MS = 2_000
+
+/** Holds back the report of a failure until it has outlasted a failover. */
+export class FailoverGrace implements Disposable {
+  #timer: NodeJS.Timeout | undefined
+  #latestReport: (() => void) | undefined
+  #isOutage = false
+
+  /** Whether there was a failure since the last `end`. */
+  get isFailing(): boolean {
+    return this.#timer !== undefined
+  }
+
+  /** Calls `report` at once during an outage. Before that, only the latest is called, when the grace period ends. */
+  fail(report: () => void): void {
+    if (this.#isOutage) return report()
+    this.#latestReport = report
+    this.#timer ??= setTimeout(() => {
+      this.#isOutage = true
+      this.#latestReport?.()
+    }, FAILOVER_MS).unref()
+  }
+
+  /** Ends the failure. @returns whether it was reported. */
+  end(): boolean {
+    const wasOutage = this.#isOutage
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    this.#isOutage = false
+    return wasOutage
+  }
+
+  [Symbol.dispose](): void {
+    this.end()
+  }
+}
+
 export class OutageLogger {
   readonly #log: AgentLog
   readonly #message: string

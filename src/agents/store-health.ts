@@ -2,15 +2,18 @@
  * Uses the client's hooks to track whether the store is reachable, and logs when that changes.
  */
 
+import { ErrorCode } from '../api.ts'
 import { ApiError } from '../client/errors.ts'
 import type { ClientHooks } from '../client/options.ts'
 import { staleError } from '../client/transport/failures.ts'
 import type { AgentLog } from './log.ts'
-import { OutageLogger } from './outage.ts'
+import { FailoverGrace, OutageLogger } from './outage.ts'
 import type { StateCache } from './state-cache.ts'
 
 export class StoreHealth {
+  readonly #log: AgentLog
   readonly #outage: OutageLogger
+  readonly #grace = new FailoverGrace()
   readonly #deniedMessage: string
   readonly #cache: StateCache | undefined
   #reachable: boolean | undefined
@@ -25,10 +28,14 @@ export class StoreHealth {
       if (stale === true) this.#update(staleError(endpoint))
       else this.#update(undefined)
     },
-    retry: ({ error }) => this.#update(error),
+    retry: ({ error }) => {
+      // A member that says that a watch's index is too old has answered.
+      if (!(error instanceof ApiError && error.code === ErrorCode.eventIndexCleared)) this.#update(error)
+    },
   }
 
   constructor(log: AgentLog, cache?: StateCache, consequence = 'everything stays as it is') {
+    this.#log = log
     this.#cache = cache
     this.#outage = new OutageLogger(log, `the store does not answer: ${consequence}`, 'error')
     this.#deniedMessage = `the store denies access (check the token or password): ${consequence}`
@@ -46,10 +53,16 @@ export class StoreHealth {
   #update(error: Error | undefined): void {
     const reachable = error === undefined
     this.#error = error?.message
-    if (error === undefined) this.#outage.logRecovery()
-    else if (error instanceof ApiError && error.status === 401)
+    if (error === undefined) {
+      this.#grace.end()
+      this.#outage.logRecovery()
+    } else if (error instanceof ApiError && error.status === 401) {
+      this.#grace.end()
       this.#outage.logFailure(error.message, this.#deniedMessage)
-    else this.#outage.logFailure(error.message)
+    } else {
+      if (!this.#grace.isFailing) this.#log.info({ error: error.message }, 'a request to a member failed: retrying')
+      this.#grace.fail(() => this.#outage.logFailure(error.message))
+    }
     if (this.#reachable === reachable) return
     this.#reachable = reachable
     this.#sinceMs = Date.now()

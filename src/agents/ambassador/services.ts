@@ -10,6 +10,7 @@ import type { Keys } from '../../client/keys/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
+import { FailoverGrace } from '../outage.ts'
 import { CACHE_FALLBACK_MS, type StateCache } from '../state-cache.ts'
 import { Balancer } from './balancer.ts'
 import type { ForwardingSettings } from './settings.ts'
@@ -124,11 +125,12 @@ export class Services {
     const { signal } = followed.stop
     const { client, lookup, log, cache } = this.#options
     const { service } = balancer
+    using grace = new FailoverGrace()
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
         for await (const list of discover(client, service, { ...lookup, healthyOnly: true, signal })) {
           if (signal.aborted) return
-          if (list.stale !== (balancer.instanceList?.stale ?? false)) logStaleChange(log, service, list.stale)
+          if (list.stale !== (balancer.instanceList?.stale ?? false)) logStaleChange(log, grace, service, list.stale)
           balancer.setInstances(list)
           if (!list.stale) cache?.set(service, list)
           failures = 1
@@ -144,7 +146,7 @@ export class Services {
   }
 }
 
-function logStaleChange(log: AgentLog, service: string, isStale: boolean): void {
-  if (isStale) log.warn({ service }, 'no server answers: using the last known instances')
-  else log.info({ service }, 'a server answers again')
+function logStaleChange(log: AgentLog, grace: FailoverGrace, service: string, isStale: boolean): void {
+  if (isStale) grace.fail(() => log.warn({ service }, 'no server answers: using the last known instances'))
+  else if (grace.end()) log.info({ service }, 'a server answers again')
 }

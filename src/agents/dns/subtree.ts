@@ -16,6 +16,7 @@ import { emptyViewDirectory } from '../../client/watch/view-directories.ts'
 import { pause } from '../../platform/backoff.ts'
 import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
+import { FailoverGrace } from '../outage.ts'
 import type { StateCache } from '../state-cache.ts'
 import { CACHE_FALLBACK_MS } from '../state-cache.ts'
 import { isDenied } from './errors.ts'
@@ -72,6 +73,7 @@ export class FollowedSubtree extends FollowedDirectory {
   async #run({ client, signal, log, cache, onChange, isOptional }: SubtreeOptions): Promise<void> {
     const directory = this.path
     let loggedReason: string | undefined
+    using grace = new FailoverGrace()
     const listener: FollowListener = {
       onView: ({ fresh, events, index }, isStructural) => {
         loggedReason = undefined
@@ -82,8 +84,10 @@ export class FollowedSubtree extends FollowedDirectory {
         onChange(fresh ? undefined : { folders, isStructural })
       },
       onContact: (failure) => {
-        if (failure === undefined) log.info({ directory }, 'a server answers again')
-        else log.warn({ directory, reason: failure.message }, 'no server answers: serving the last known DNS records')
+        if (failure !== undefined) {
+          const fields = { directory, reason: failure.message }
+          grace.fail(() => log.warn(fields, 'no server answers: serving the last known DNS records'))
+        } else if (grace.end()) log.info({ directory }, 'a server answers again')
       },
     }
     const onContact = (failure: Error | undefined): void => {

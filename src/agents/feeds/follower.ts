@@ -113,7 +113,7 @@ export class PathWatcher {
       if (isResync && !wasLogged) {
         this.#log.warn(
           { path, index: view.index },
-          'more changes happened than the store remembers: all keys were read again',
+          'the watch could not resume, as after a restore or a burst of changes: all keys were read again',
         )
       }
       wasLogged = isResync

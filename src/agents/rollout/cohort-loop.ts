@@ -5,8 +5,9 @@
  * No failure ends the loop. A failed transaction condition only means that another participant wrote first.
  */
 
-import { ApiError, ClientError } from '../../client/errors.ts'
+import { ApiError, ClientError, isStoreFull } from '../../client/errors.ts'
 import { TxnError } from '../../client/keys/changes.ts'
+import { isServerFailure } from '../../client/transport/failures.ts'
 import type { View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
@@ -95,7 +96,7 @@ export class CohortLoop {
   #logError(error: unknown): void {
     const { group, log } = this.#options
     // The agent itself logs when the store is unreachable.
-    if (error instanceof TxnError || (error instanceof ClientError && error.retriable && !(error instanceof ApiError)))
+    if (error instanceof TxnError || (error instanceof ClientError && isServerFailure(error) && !isStoreFull(error)))
       return
     let problem = messageOf(error)
     if (error instanceof NoStreams) problem = '--group needs the /muster/v1 API, which these endpoints do not serve'

@@ -190,7 +190,7 @@ describe('the last good file', () => {
     const rig = await followList()
     rig.takeStoreAway()
     await eventually('the word of it', () => rig.store.state.reachable === false)
-    expect(rig.log.lines).toContain('warn the store does not answer: everything stays as it is')
+    await expect.poll(() => rig.log.lines).toContain('warn the store does not answer: everything stays as it is')
     await rig.client.set('/s/b', '2')
     expect(await rig.read('web')).toBe('1;')
     rig.bringStoreBack()
@@ -228,7 +228,7 @@ describe('the last good file', () => {
     expect(await rig.read('web')).toBe('1;')
     rig.bringStoreBack()
     await until(rig, 'web', 'last;')
-    const lost = 'warn more changes happened than the store remembers: all keys were read again'
+    const lost = 'warn the watch could not resume, as after a restore or a burst of changes: all keys were read again'
     expect(rig.log.lines.filter((line) => line === lost)).toEqual([lost])
     expect(rig.agent.resyncs).toBe(1)
   })
