@@ -38,6 +38,7 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
   #onChange: (() => Promise<unknown>) | undefined
   #stamp = ''
   #checking: Promise<void> | undefined
+  #saving = Promise.resolve()
 
   constructor(path: string, dataDir: string, log: Log) {
     this.#path = path
@@ -122,7 +123,13 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
     await this.#onChange?.()
   }
 
-  async #save(): Promise<void> {
+  /** Never rejects. Saves take turns, because they write the same draft file. */
+  #save(): Promise<void> {
+    this.#saving = this.#saving.then(() => this.#saveNow())
+    return this.#saving
+  }
+
+  async #saveNow(): Promise<void> {
     const [folder, dataClusterId] = [this.#accepted, this.#dataClusterId]
     if (folder === undefined || dataClusterId === undefined || folder === this.#saved) return
     try {
@@ -130,7 +137,7 @@ export class FolderKeeper implements FolderPort, PinnedFiles {
       this.#saved = folder
       this.#saveFailure = undefined
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
+      const { message, code = message } = error as NodeJS.ErrnoException
       this.#saveFailure = `cannot save the member's folder in ${this.#dataDir} (${code}), so a restart could accept an older one. Check that disk`
     }
   }

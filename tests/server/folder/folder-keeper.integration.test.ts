@@ -11,6 +11,7 @@ import { restore } from '../../../src/disk/backup/restore.ts'
 import { markFoundedOnResponse } from '../../../src/init/mark-founded.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { examineFolder, KEPT_FOLDER_FILE } from '../../../src/server/config/member-folder.ts'
+import { FolderKeeper } from '../../../src/server/folder/folder-keeper.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initOffline } from '../../support/init-in-process.ts'
@@ -142,4 +143,17 @@ test('options that a copy has cut short are named as the cause, and start no mem
     reason: expect.stringMatching(/^musterd.yaml is not/),
   })
   expect(loadConfig(['--config-file', path('cluster/a')], {}).exit.stderr).toContain('musterd.yaml is incomplete')
+})
+
+test('a check of the folder during its first save does not report a failed disk', async () => {
+  const { path, create } = await machine()
+  await create('current')
+  const keeper = new FolderKeeper(path('current/a'), await scratchDir(), pino({ level: 'silent' }))
+  onTestFinished(() => keeper.close())
+  await keeper.checkNow()
+  for (let round = 0; round < 20; round++) {
+    const binding = keeper.bindTo('c1').then(() => keeper.problem)
+    const checking = keeper.checkNow().then(() => keeper.problem)
+    expect(await Promise.all([binding, checking])).toEqual([undefined, undefined])
+  }
 })
