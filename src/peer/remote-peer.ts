@@ -28,6 +28,9 @@ export interface RemoteStatus {
   readonly traffic: Readonly<TrafficCounters>
 }
 
+/** The members of a cluster never start at the same moment. For this long, one that does not listen yet is no cause for a warning. */
+const START_GRACE_MS = 30_000
+
 export class RemotePeer {
   readonly id: MemberId
   readonly #options: PeerTransportOptions
@@ -52,6 +55,8 @@ export class RemotePeer {
   #isBackoffSkippable = false
   /** A stream was open since `onPeerGone` was last called, so its end may mean that the peer's process has exited. */
   #mayHaveExited = false
+  /** Until when a refused connection is expected. Over as soon as the peer has been reached. */
+  #startGraceEndMs: number
   #cancelDial: (() => void) | undefined
   #timer: NodeJS.Timeout | undefined
   #isClosing = false
@@ -60,6 +65,7 @@ export class RemotePeer {
   /** Proposals that were dropped, and not reported yet. */
   #unsentProposals: Propose[] = []
   #lastFailure: { readonly code: PeerErrorCode; readonly message: string } | undefined
+  #loggedFailure: PeerErrorCode | 'notStarted' | undefined
 
   constructor(
     id: MemberId,
@@ -71,6 +77,7 @@ export class RemotePeer {
     this.id = id
     this.#urls = urls
     this.#options = options
+    this.#startGraceEndMs = options.clock.monotonicMs() + START_GRACE_MS
     this.#log = log
     this.#traffic = counters.forPeer(id)
     this.#total = counters.total
@@ -236,9 +243,11 @@ export class RemotePeer {
     })
     this.#stream = stream
     this.#connectedSinceMs = clock.monotonicMs()
+    this.#startGraceEndMs = Number.NEGATIVE_INFINITY
     this.#agreedLevel = agreedLevel
     this.#mayHaveExited = true
     this.#lastFailure = undefined
+    this.#loggedFailure = undefined
     log.info({ remote: this.id, url }, 'connected to another member')
     this.#options.onPeerReached?.(this.id, url)
     this.#options.events.onConnected()
@@ -296,9 +305,13 @@ export class RemotePeer {
 
   #recordFailure(cause: Error, message: string): void {
     const code = cause instanceof PeerError ? cause.code : 'MUSTER_PEER_CLOSED'
-    const isNewFailure = this.#lastFailure?.code !== code
+    const { clock, log } = this.#options
     this.#lastFailure = { code, message: cause.message }
-    if (!isNewFailure) return
-    this.#log.warn(this.id, code, { remote: this.id, url: this.url, code, reason: cause.message }, message)
+    const failure = code === 'MUSTER_PEER_REFUSED' && clock.monotonicMs() < this.#startGraceEndMs ? 'notStarted' : code
+    if (failure === this.#loggedFailure) return
+    this.#loggedFailure = failure
+    const fields = { remote: this.id, url: this.url, code }
+    if (failure === 'notStarted') log.info(fields, 'waiting for another member to start')
+    else this.#log.warn(this.id, code, { ...fields, reason: cause.message }, message)
   }
 }

@@ -10,7 +10,15 @@ import { Stream } from '../../src/peer/stream.ts'
 import type { Message, Propose } from '../../src/raft/message.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
-import { append, entry, heartbeat, NO_TIMEOUTS, TestMember, type TestMemberOptions } from '../support/peer-members.ts'
+import {
+  append,
+  entry,
+  heartbeat,
+  NO_TIMEOUTS,
+  realClock,
+  TestMember,
+  type TestMemberOptions,
+} from '../support/peer-members.ts'
 import { deadPort, TcpProxy } from '../support/tcp-proxy.ts'
 
 const closers: (() => Promise<unknown>)[] = []
@@ -104,6 +112,23 @@ describe('dialling', () => {
     dial(a, 'b', b.url)
     await connected(a, 'b')
     expect(a.gone).toEqual([])
+  })
+
+  test('a peer that does not listen causes a warning only if it was reached before, or is late', async () => {
+    const a = await member({ id: 'a', limits: { backoffMsMin: 1, backoffMsMax: 1 } })
+    const [port, latePort] = [await deadPort(), await deadPort()]
+    const remotes = Object.entries({ b: port, c: latePort })
+    a.transport.setRemotes(new Map(remotes.map(([id, at]) => [memberId(id), [`http://127.0.0.1:${at}`]])))
+    const refused = () => a.log.matching('warn', 'MUSTER_PEER_REFUSED').map(({ fields }) => fields.remote)
+    await expect.poll(() => a.log.matching('info', 'waiting for another member to start')).toHaveLength(2)
+    const b = await new TestMember({ id: 'b' }).listen(port)
+    await connected(a, 'b')
+    expect(refused()).toEqual([])
+    await b.close()
+    await expect.poll(refused).toEqual(['b'])
+    const clock = vi.spyOn(realClock, 'monotonicMs').mockImplementation(() => performance.now() + 30_000)
+    onTestFinished(() => clock.mockRestore())
+    await expect.poll(refused).toEqual(['b', 'c'])
   })
 
   test('the URLs of a peer are tried one after another', async () => {

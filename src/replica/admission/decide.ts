@@ -278,7 +278,11 @@ function waitReasons(
     if (clusterId === identity.clusterId) return `${url} belongs to another founding of cluster ${clusterId}`
     return `${url} belongs to another cluster (MUSTER_PEER_CLUSTER: cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`
   })
-  return state === 'restored'
+  // A member that has not started yet says nothing about the file that it was restored from.
+  const hasMetOtherCluster = probes.some(
+    (probe) => 'listing' in probe || ('applicant' in probe && probe.applicant.clusterId !== identity?.clusterId),
+  )
+  return state === 'restored' && hasMetOtherCluster
     ? [...reasons, 'all members must be restored from one file, with the same --index-ahead']
     : reasons
 }

@@ -66,7 +66,7 @@ export class LeaderView {
       this.#sinceWallMs = clock.wallMs()
       if (view.leader !== undefined) stats.leaderChanges += 1
       if (view.leader === undefined) log.warn({ term: view.term }, 'there is no leader')
-      else if (view.leader === id) log.info({ term: view.term }, 'this member leads')
+      else if (view.leader === id) log.info({ term: view.term }, 'this member is the leader')
       else log.info({ term: view.term, leader: view.leader }, 'following a leader')
     }
     return before.role !== view.role && view.role === 'leader'

@@ -222,6 +222,15 @@ test('a restored backup is never discarded to join a running cluster, even if re
   expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
 })
 
+test('a restored member suspects another backup file only if a peer has another cluster', () => {
+  const backup: UnboundDirectory = { contents: 'backup', restored: bootstrapState(CLUSTER, 'a', 't', {}) }
+  const advice = 'all members must be restored from one file, with the same --index-ahead'
+  const stranger = { url: 'http://b', applicant: { clusterId: 'c2', memberId: idOf('b'), disk: 'd2', pledge: {} } }
+  expect(decided([SILENT], {}, backup).reasons).toEqual([SILENT.silence])
+  expect(decided([stranger], {}, backup).reasons).toContain(advice)
+  expect(decided([running(SERVED, {}, { clusterId: 'c2' })], {}, backup).reasons).toContain(advice)
+})
+
 test("a joining member waits while a peer's host name is still being resolved", () => {
   const joining = { initialClusterState: 'existing' } as const
   expect(decided([SILENT, { ...SILENT, isUnasked: true }], joining).kind).toBe('wait')
