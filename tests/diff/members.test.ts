@@ -12,7 +12,7 @@ import { requestBytes } from './steps.ts'
 const CLUSTERS_MIN = 3
 const ANSWER_MS_MAX = 9_000
 /** muster says why it refuses a change, where etcd does not (COMPATIBILITY.md). */
-const LAST_MEMBER = /no other member votes[^"]+\(MUSTER_LAST_MEMBER\)","code":"MUSTER_LAST_MEMBER/
+const LAST_MEMBER = /the only voting member[^"]+\(MUSTER_LAST_MEMBER\)","code":"MUSTER_LAST_MEMBER/
 
 interface Change {
   readonly method: string

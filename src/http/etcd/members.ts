@@ -134,7 +134,11 @@ function errorOf(result: Extract<MembershipChangeResult, { readonly ok: false }>
   if (result.reason === 'peerUrlExists') return new HttpError(409, 'membership: peerURL exists')
   if (result.reason === 'idExists') return new HttpError(409, 'membership: ID exists')
   if (result.reason === 'idNotFound') return new HttpError(404, `No such member: ${id}`)
-  // etcd gives no reason, and its clients do not read one. We include it so that a person can see what to wait for.
+  return failedChangeError(result)
+}
+
+/** etcd gives no reason, and its clients do not read one. We include it so that a person can see what to do. */
+export function failedChangeError(result: Extract<MembershipChangeResult, { readonly ok: false }>): HttpError {
   if (result.reason === 'failed') return new HttpError(500, result.why, result.code)
   return new HttpError(500, 'Internal Server Error')
 }

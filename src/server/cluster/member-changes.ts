@@ -29,7 +29,7 @@ interface ChangeRejection {
 }
 
 const LAST_MEMBER_REJECTION: ChangeRejection = {
-  message: 'no other member votes, and a cluster needs one that does: add another and start it first',
+  message: 'the only voting member cannot be removed: add another member and start it first',
   code: 'MUSTER_LAST_MEMBER',
 }
 

@@ -71,5 +71,7 @@ test('removing the last member fails with an error that says to add another firs
   const id = await cluster.idOf('m1', m1)
   const child = startChild(NODE, [MUSTER, '--endpoints', m1.url, 'member', 'remove', '--wait', '1m', id])
   expect(await child.exited).toEqual({ code: 1, signal: null })
-  expect(child.stderr).toMatch(/no other member votes, .*: add another and start it first \(MUSTER_LAST_MEMBER\)\n$/)
+  expect(child.stderr).toMatch(
+    /the only voting member cannot be removed: add another member and start it first \(MUSTER_LAST_MEMBER\)\n$/,
+  )
 })

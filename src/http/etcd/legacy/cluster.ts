@@ -10,9 +10,9 @@ import type { MembershipChangeResult } from '../../ports.ts'
 import { JSON_TYPE } from '../../response/send.ts'
 import type { RouteContext } from '../../routing/context.ts'
 import { FOR_ANYONE, FOR_ROOT } from '../../routing/declarations.ts'
-import { HttpError, Rejection } from '../../routing/errors.ts'
+import { Rejection } from '../../routing/errors.ts'
 import { replyNotFound, replyWith } from '../../routing/reply.ts'
-import { auditMemberChange } from '../members.ts'
+import { auditMemberChange, failedChangeError } from '../members.ts'
 
 /** The defaults of etcd 0.4. muster never removes members automatically. */
 const CONFIG = '{"activeSize":9,"removeDelay":1800,"syncInterval":5}'
@@ -50,7 +50,7 @@ export async function legacyClusterRoutes(app: FastifyInstance, { member, audit 
     )
     auditMemberChange(audit, request, 'removed', result, { name: found.id })
     if (!result.ok && result.reason === 'denied') throw new Rejection('unauthorized')
-    if (!result.ok) throw new HttpError(500, 'Internal Server Error')
+    if (!result.ok) throw failedChangeError(result)
     return ''
   })
 }

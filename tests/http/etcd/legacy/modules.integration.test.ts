@@ -237,7 +237,7 @@ describe('the etcd 0.4 cluster endpoints', () => {
     expect(await ask('GET', '/v2/admin/config')).toBe('200 {"activeSize":9,"removeDelay":1800,"syncInterval":5}')
   })
 
-  test('remove a machine by name, and return 404 if it is unknown or 500 if removal fails', async () => {
+  test('remove a machine by name, and return 404 if it is unknown or 500 with the reason if removal fails', async () => {
     const removed: string[] = []
     let ok = true
     http.member.memberChanges.remove = (id, done) => {
@@ -247,7 +247,7 @@ describe('the etcd 0.4 cluster endpoints', () => {
     expect(await ask('DELETE', '/v2/admin/machines/n2')).toMatch(/^404/)
     expect(await ask('DELETE', '/v2/admin/machines/n1')).toBe('200 ')
     ok = false
-    expect(await ask('DELETE', '/v2/admin/machines/n1')).toMatch(/^500/)
+    expect(await ask('DELETE', '/v2/admin/machines/n1')).toMatch(/^500 .*"message":"w"/)
     expect(removed).toEqual([http.member.memberId, http.member.memberId])
   })
 
