@@ -148,3 +148,19 @@ test.for([
   expect(stderr).toContain(reason)
   expect(stderr).not.toMatch(/leader|may have been made/)
 })
+
+test.for(['set KEY 1', 'watch KEY', 'user get KEY', 'history /KEY'])(
+  '"%s" with a key of 100 KB says that the URL is too long, and does not blame the endpoint',
+  async (line) => {
+    const { url } = await startRig()
+    const { stderr } = await muster(url, `--no-sync ${line.replace('KEY', 'k'.repeat(100_000))}`)
+    expect(stderr).toMatch(
+      /^.*status 431: .*\nmuster: hint: the URL or a header is too long: use a shorter key or name\n$/,
+    )
+  },
+)
+
+test('a server that answers 404 without JSON gets a hint about the port', async () => {
+  const { url } = await startOdd((_request, response) => response.writeHead(404).end('404 page not found'))
+  expect((await muster(url, '--no-sync get /a')).stderr).toContain('hint: use a client port')
+})

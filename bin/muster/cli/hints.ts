@@ -72,6 +72,7 @@ export function hintForError(message: string): string | undefined {
   if (/response is invalid json|404 page not found/.test(message)) {
     return 'use a client port (usually 2379), not a peer port (2380); etcd 3.4 and 3.5 also need --enable-v2'
   }
+  if (/\bstatus (414|431)\b/.test(message)) return 'the URL or a header is too long: use a shorter key or name'
   if (message.includes('No root user available')) return 'create it first: muster user add root'
   return undefined
 }

@@ -15,7 +15,13 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { printHint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
-import { EtcdctlCluster, type EtcdctlMember, parseJson } from '../etcdctl/cluster.ts'
+import {
+  EtcdctlCluster,
+  type EtcdctlMember,
+  type EtcdctlResponse,
+  parseErrorBody,
+  parseJson,
+} from '../etcdctl/cluster.ts'
 import { addCommandGroup, addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
 import { adminCommandError, CommandFailed, ETCDCTL_EXIT, RequestFailed } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
@@ -76,7 +82,7 @@ async function add(cmd: Command): Promise<void> {
     body: { peerURLs },
     ...cmd.opts<MemberWaitFlags>(),
   })
-  if (added.status !== 201) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(added.text))
+  if (added.status !== 201) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(added))
   const { id } = parseJson(added.text) as EtcdctlMember
   printLine(`Added member named ${name} with ID ${id} to cluster`)
   const members = await membersOf(cluster)
@@ -163,8 +169,8 @@ async function update(cmd: Command): Promise<void> {
   await using cluster = await openCluster(cmd)
   const peerURLs = urls.split(',').map(parsePeerUrl).sort()
   await refuseFirstOpenPeerPort(cmd, cluster, peerURLs)
-  const { status, text } = await changeMember(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
-  if (status !== 204) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(text))
+  const response = await changeMember(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
+  if (response.status !== 204) throw new CommandFailed(ETCDCTL_EXIT.error, parseErrorMessage(response))
   printLine(`Updated member with ID ${id} in cluster`)
 }
 
@@ -226,7 +232,7 @@ async function changeMember(
   id: string,
   accepted: readonly number[],
   { body, errorPrefix = '', ...flags }: ChangeFlags,
-): Promise<{ readonly status: number; readonly text: string }> {
+): Promise<EtcdctlResponse> {
   try {
     const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
     const reply = await retryWhileNotReady(flags, () =>
@@ -240,8 +246,8 @@ async function changeMember(
 }
 
 /** Extracts the message from an error response of the members or auth API. @throws RequestFailed if the response is not JSON. */
-export function parseErrorMessage(text: string): string {
-  return (parseJson(text) as { readonly message?: string } | null)?.message ?? ''
+export function parseErrorMessage(response: EtcdctlResponse): string {
+  return (parseErrorBody(response) as { readonly message?: string } | null)?.message ?? ''
 }
 
 /** Validates a peer URL. @throws CommandFailed if it is invalid. */

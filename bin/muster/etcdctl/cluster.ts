@@ -12,6 +12,7 @@ import { failoverUrls } from '../../../src/client/failover/cluster-guard.ts'
 import { EndpointSelector, shuffled } from '../../../src/client/failover/endpoint-selector.ts'
 import { findFreshMember } from '../../../src/client/failover/fresh-member.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
+import { errorOf } from '../../../src/client/transport/failures.ts'
 import { Http } from '../../../src/client/transport/http.ts'
 import { NodeHttpTransport } from '../../../src/client/transport/node-http-transport.ts'
 import {
@@ -305,6 +306,19 @@ export function parseJson(text: string): unknown {
     return JSON.parse(text)
   } catch {
     throw new RequestFailed(INVALID_JSON_MESSAGE)
+  }
+}
+
+/**
+ * Parses the body of an error response. Only a 404 without JSON suggests a wrong endpoint, as etcdctl's message claims for every status.
+ * @throws RequestFailed if the body is not JSON.
+ */
+export function parseErrorBody({ status, index, text }: EtcdctlResponse): unknown {
+  try {
+    return parseJson(text)
+  } catch (error) {
+    if (status < 400 || status === 404) throw error
+    throw new RequestFailed(errorOf({ status, index, text, isRead: true, earlierError: undefined }).message)
   }
 }
 

@@ -14,7 +14,13 @@ import type { ConnectionFlags } from '../cli/connection.ts'
 import { allowTimeUnit, parseGoInteger } from '../cli/go-values.ts'
 import { hintLine } from '../cli/hints.ts'
 import { printNames } from '../cli/output.ts'
-import { EtcdctlCluster, type EtcdctlRequest, type EtcdctlResponse, parseJson } from '../etcdctl/cluster.ts'
+import {
+  EtcdctlCluster,
+  type EtcdctlRequest,
+  type EtcdctlResponse,
+  parseErrorBody,
+  parseJson,
+} from '../etcdctl/cluster.ts'
 import { addEtcdctlCommand, etcdctlAction, formatExamples } from '../etcdctl/command.ts'
 import {
   CommandFailed,
@@ -218,7 +224,7 @@ async function read(cluster: EtcdctlCluster, key: string, flags: KeyFlags): Prom
   const response = await cluster.send({ method: 'GET', target: keyUrl(key, query) })
   // Use status 5 for a stale "not found", because a script may take status 4 as proof that the key does not exist.
   if (response.status === 404 && response.isStale && flags.allowStale !== true)
-    throw new CommandFailed(ETCDCTL_EXIT.unhealthy, `Error:  ${formatKeyError(response.text)}`)
+    throw new CommandFailed(ETCDCTL_EXIT.unhealthy, `Error:  ${formatKeyError(response)}`)
   return parseKeyResponse(response)
 }
 
@@ -242,9 +248,10 @@ async function sendKeyRequest(cluster: EtcdctlCluster, request: EtcdctlRequest):
 }
 
 /** @throws RequestFailed with the server's message if the response is an error. */
-function parseKeyResponse({ status, index, text }: EtcdctlResponse): KeyResult {
+function parseKeyResponse(response: EtcdctlResponse): KeyResult {
+  const { status, index, text } = response
   if (status === 200 || status === 201) return { event: parseEvent(text), index }
-  throw new RequestFailed(formatKeyError(text))
+  throw new RequestFailed(formatKeyError(response))
 }
 
 /** @throws RequestFailed if the text is not an event. */
@@ -256,8 +263,13 @@ export function parseEvent(text: string): EventJson {
 }
 
 /** Formats an error response of the keys API as etcdctl does. @throws RequestFailed if the text is not JSON. */
-export function formatKeyError(text: string): string {
-  const body = parseJson(text) as { errorCode?: number; message?: string; cause?: string; index?: number } | null
+export function formatKeyError(response: EtcdctlResponse): string {
+  const body = parseErrorBody(response) as {
+    errorCode?: number
+    message?: string
+    cause?: string
+    index?: number
+  } | null
   return printable(`${body?.errorCode ?? 0}: ${body?.message ?? ''} (${body?.cause ?? ''}) [${body?.index ?? 0}]`)
 }
 

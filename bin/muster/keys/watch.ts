@@ -103,8 +103,9 @@ async function printNext(cluster: EtcdctlCluster, key: string, flags: WatchFlags
   try {
     for (;;) {
       const target = keyUrl(key, { wait: true, waitIndex, recursive })
-      const { status, index, text } = await cluster.send({ method: 'GET', target, isLongPoll: true })
-      if (status !== 200) throw new RequestFailed(formatKeyError(text))
+      const response = await cluster.send({ method: 'GET', target, isLongPoll: true })
+      const { status, index, text } = response
+      if (status !== 200) throw new RequestFailed(formatKeyError(response))
       if (text.trim() === '') {
         // A member that shuts down ends the response without an event. Resume from its index, so that no later change is missed.
         waitIndex = Math.max(waitIndex, index + 1)

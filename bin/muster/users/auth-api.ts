@@ -56,10 +56,11 @@ export class AuthApi implements AuthClient {
   }
 
   async peerPorts(): Promise<readonly PeerPortInfo[]> {
-    const { status, text } = await this.#cluster.send({ method: 'GET', target: '/muster/v1/cluster' })
+    const response = await this.#cluster.send({ method: 'GET', target: '/muster/v1/cluster' })
+    const { status, text } = response
     // etcd has no such route.
     if (status === 404) return this.#cluster.members()
-    if (status !== 200) throw new RequestRefused(status, parseErrorMessage(text))
+    if (status !== 200) throw new RequestRefused(status, parseErrorMessage(response))
     return (parseJson(text) as { readonly members: readonly PeerPortInfo[] }).members
   }
 
@@ -88,9 +89,10 @@ export class AuthApi implements AuthClient {
   /** @param createdError If given, status 201 is treated as an error with this message. */
   async #send(request: EtcdctlRequest, createdError?: string): Promise<unknown> {
     try {
-      const { status, text } = await this.#cluster.send(request)
+      const response = await this.#cluster.send(request)
+      const { status, text } = response
       if (status === 201 && createdError !== undefined) throw new CommandFailed(ETCDCTL_EXIT.error, createdError)
-      if (status !== 200 && status !== 201) throw new RequestRefused(status, parseErrorMessage(text))
+      if (status !== 200 && status !== 201) throw new RequestRefused(status, parseErrorMessage(response))
       return text.trim() === '' ? {} : parseJson(text)
     } catch (error) {
       throw adminCommandError(error)
