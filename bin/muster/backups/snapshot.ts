@@ -229,10 +229,9 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
     printLine(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex, tokens }))
     return
   }
-  printLine(
-    `${dataDir}: ${formatCount(keys)} keys of ${formatTakenAt(contents.header)}, for member ${name} of the new cluster ${clusterId}`,
-  )
-  printLine(`The index goes on at ${storeIndex}; digest ${digest}`)
+  printLine(`${dataDir}: restored ${formatCount(keys)} keys for member ${name} of the new cluster ${clusterId}`)
+  printLine(`The snapshot was taken at ${formatTakenAt(contents.header)}; digest ${digest}`)
+  printLine(`The index continues at ${storeIndex}`)
   if (tokens.length > 0) printLine('These tokens are valid again, even if you revoked them after the snapshot:')
   for (const { id, user, note = '' } of tokens) printLine(`  ${id}  ${user}  ${note}`.trimEnd())
   const otherMemberNames = members.filter((member) => member.name !== name).map((member) => member.name)

@@ -48,10 +48,10 @@ export function handleTransferSignals(
   }
 }
 
-/** Prints a message on standard error. If it describes a common failure, a hint follows. */
-export function printNotice(message: string): void {
+/** Prints a message on standard error. If it describes a common failure, a hint follows, and otherwise `fallbackHint`. */
+export function printNotice(message: string, fallbackHint?: string): void {
   writeStderr(`muster: ${printable(message)}\n`)
-  printHint(hintForError(message))
+  printHint(hintForError(message) ?? fallbackHint)
 }
 
 /** Formats an error for the user. Appends its code, if it has one, because codes are stable across releases. */

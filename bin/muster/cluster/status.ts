@@ -29,6 +29,7 @@ const TIMEOUT_MS_DEFAULT = 2_000
 const EXIT = { healthy: 0, error: 1, noConnection: 2, unhealthy: 5 } as const
 
 /** Client error codes which mean that no member responded. */
+const NO_RESPONSE_HINT = 'no member answered: start the members or wait until they are ready, and check the endpoints'
 const NO_RESPONSE_CODES: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
 
 interface StatusFlags extends ConnectionFlags {
@@ -84,7 +85,8 @@ async function run(flags: StatusFlags): Promise<number> {
     return report.healthy ? EXIT.healthy : EXIT.unhealthy
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error
-    printNotice(formatError(error))
-    return error instanceof ClientError && NO_RESPONSE_CODES.has(error.code) ? EXIT.noConnection : EXIT.error
+    const hasNoResponse = error instanceof ClientError && NO_RESPONSE_CODES.has(error.code)
+    printNotice(formatError(error), hasNoResponse ? NO_RESPONSE_HINT : undefined)
+    return hasNoResponse ? EXIT.noConnection : EXIT.error
   }
 }

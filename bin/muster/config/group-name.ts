@@ -24,3 +24,6 @@ export function groupOfService(name: string): string {
 export function serviceUsername(name: string): string {
   return name.replaceAll('/', '.')
 }
+
+/** Ends each message that says that no copy was found. */
+export const WHAT_IS_A_COPY = 'copies are started by muster run, or by muster render or muster env with --group'

@@ -30,7 +30,8 @@ import { ROLLOUTS_DIR } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
 import { EXIT, formatError, printNotice } from '../cli/exit.ts'
 import { parseTimeUpToDayMs } from '../cli/go-values.ts'
-import { parseGroupName } from './group-name.ts'
+import { printHint } from '../cli/hints.ts'
+import { parseGroupName, WHAT_IS_A_COPY } from './group-name.ts'
 import { EXIT_ROLLOUT_FAILED, historyCommand, isConflict, printLines } from './shared.ts'
 
 export interface RolloutWaitFlags {
@@ -129,8 +130,9 @@ export class RolloutWait {
     const problem = loss === undefined ? reportOutcome(outcome, applied, this.#flags) : lostGroupText(loss, this.#flags)
     if (problem === undefined) return EXIT.done
     printNotice(problem)
-    if (outcome.kind === 'failed' && this.#flags.revertOnFailure === true)
-      await revertChange(client, applied, outcome.group)
+    if (outcome.kind !== 'failed') return EXIT_ROLLOUT_FAILED
+    if (this.#flags.revertOnFailure === true) await revertChange(client, applied, outcome.group)
+    else printHint(`the change is still in the store: muster rollout status ${outcome.group} shows how to take it back`)
     return EXIT_ROLLOUT_FAILED
   }
 
@@ -201,9 +203,7 @@ function reportOutcome(
       return void printLines(['No copy follows the keys that have changed.'])
     case 'prefixNotFollowed':
       if (group !== undefined) return `no copy of ${group} is listening to ${prefix}`
-      return void printLines([
-        `No copy is listening to ${prefix}: only muster run, and muster render or muster env with --group, report back.`,
-      ])
+      return void printLines([`No copy is listening to ${prefix}: ${WHAT_IS_A_COPY}.`])
     case 'timeout':
       return 'the rollout has not ended within --wait-timeout, and goes on; see muster rollout status'
     case 'replaced':

@@ -20,7 +20,7 @@ import { conditionOf, progressText, type RolloutStatus, shortId, statusOf } from
 import { beginRound, combineTxns, type RolloutTxn, retryRound } from '../../../src/rollout/writes.ts'
 import { EXIT, printNotice } from '../cli/exit.ts'
 import { formatTable } from '../cli/output.ts'
-import { parseGroupName } from './group-name.ts'
+import { parseGroupName, WHAT_IS_A_COPY } from './group-name.ts'
 import { EXIT_ROLLOUT_FAILED, formatTime, pluralize, printLines, withClient } from './shared.ts'
 
 /**
@@ -98,7 +98,7 @@ async function showStatus(client: ClusterClient, group: string | undefined, isJs
   const sinceGood = await readSinceGood(client, rollouts)
   const statuses = rollouts.map((rollout) => ({ ...rollout.status, sinceGood: sinceGood.get(rollout) }))
   if (statuses.length === 0) {
-    printNotice(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
+    printNotice(`no copy of ${group === undefined ? 'any group' : `the group ${group}`} is running: ${WHAT_IS_A_COPY}`)
     return group === undefined ? EXIT.done : EXIT.failed
   }
   printLines(isJson ? statuses.map((status) => JSON.stringify(status)) : [statuses.map(formatStatus).join('\n\n')])

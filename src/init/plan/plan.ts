@@ -9,6 +9,7 @@ import { compareWithMembers } from './comparison.ts'
 import { Draft, type Plan } from './draft.ts'
 import { planFolders } from './folders.ts'
 import type { InitMode, PlanInputs } from './inputs.ts'
+import { LOOPBACK_HOSTS } from './member-spec.ts'
 import { planAddition, planRefresh, planRemoval, planUpdate, requireTlsBeforePlainEnds } from './membership.ts'
 import { planCaStep } from './replace-ca.ts'
 
@@ -50,8 +51,9 @@ function firstInstructions(admin: AdminFolder): readonly string[] {
   const [how, flags] = allowsPlainHttp
     ? ['restart one member at a time, on its present data', ' --data-dir DIR']
     : ['start it there', '']
+  const isNewAndLocal = !allowsPlainHttp && memberSpecs.every(({ host }) => LOOPBACK_HOSTS.includes(host))
   return [
-    `Copy the folder of each member to its machine, and ${how}:`,
+    isNewAndLocal ? 'Start each member on this machine:' : `Copy the folder of each member to its machine, and ${how}:`,
     ...memberSpecs.map(
       (spec) => `  ${commandLine(folderStartCommand(admin.memberFolder(spec)))}${flags}    # on ${spec.host}`,
     ),

@@ -9,6 +9,9 @@ const cluster = clusterOfFile({ members: 1 })
 test('env: a bad change stops at the canary, a new instance gets the last good version, and a fix reaches all', async () => {
   const rig = await startRolloutRig(cluster(), 'first')
   expect(await rig.apply('one', '--wait')).toMatch(/No copy is listening.*exit 0/s)
+  expect(await rig.muster('rollout', 'status', 'first')).toContain(
+    'no copy of the group first is running: copies are started by muster run, or',
+  )
   const copies = await Promise.all(['a', 'b'].map((name) => rig.env(name)))
   await rig.until({ updated: 2 })
   expect(await rig.apply('fatal', '--wait', '--note', 'oops')).toMatch(
