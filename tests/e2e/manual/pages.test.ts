@@ -70,6 +70,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'render.md': 'tests/e2e/manual/render-pages.test.ts',
   'tool.md': 'tests/e2e/manual/tool-page.test.ts',
   'troubleshooting.md': 'tests/e2e/manual/troubleshooting-page.test.ts',
+  'tutorial.md': 'tests/e2e/manual/tutorial.test.ts',
   'upgrade.md': 'tests/e2e/manual/upgrade-page.test.ts',
   'users.md': 'tests/e2e/manual/users-page.test.ts',
 }
