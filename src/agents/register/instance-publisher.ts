@@ -4,7 +4,7 @@
  * It derives the status from health checks and drains, and deregisters an instance that stays critical for too long. `registration.ts`
  * writes the keys, and `checks/` runs the checks.
  */
-import { CRASH_RECORD_TTL_S, toCrashRecord } from '../../catalog/crash.ts'
+import { toCrashRecord } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN_REASON } from '../../catalog/drain.ts'
 import { registrationKeysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
@@ -13,6 +13,7 @@ import { Checker } from './checks/checker.ts'
 import { checkName } from './checks/kinds.ts'
 import { type CheckResult, failedCheckMessage } from './checks/result.ts'
 import type { AgentContext } from './context.ts'
+import { writeCrashRecord } from './crash-record.ts'
 import type { LocalInstanceStatus } from './local-status.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
 import { Registration } from './registration.ts'
@@ -260,24 +261,12 @@ export class InstancePublisher {
     const instance = this.#instance
     if (crashReason !== undefined)
       this.#context.log.warn({}, `${describeInstance(instance)} has crashed: ${crashReason}`)
-    if (deregister && done && crashReason !== undefined) await this.#recordCrash(crashReason, deadlineMs)
+    if (deregister && done && crashReason !== undefined)
+      await writeCrashRecord(this.#context, toCrashRecord(instance, crashReason, nowTimestamp()), deadlineMs)
     else if (deregister && done) this.#context.log.info({}, `deregistered ${describeInstance(instance)}`)
     else if (deregister)
       this.#context.log.warn({}, `could not deregister ${describeInstance(instance)}: its TTL will remove it`)
     return done
-  }
-
-  /** Writes a crash record, unless a later registration has taken the id in the meantime. */
-  async #recordCrash(reason: string, deadlineMs: number): Promise<void> {
-    const { store, settings, log } = this.#context
-    const instance = toCrashRecord(this.#instance, reason, nowTimestamp())
-    const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
-    const layouts = settings.layouts.filter((layout) => layout === 'registrator')
-    for (const { path, value } of registrationKeysOf(instance, layouts, { ...settings, exposedPort: instance.port })) {
-      await store
-        .claim(path, value, CRASH_RECORD_TTL_S, signal)
-        .catch(({ message }: Error) => log.warn({ reason: message }, 'cannot record the crash in the store'))
-    }
   }
 
   #useFallbackId(): void {
