@@ -1,7 +1,7 @@
 /** Tests TCP connections through the ambassador: routing, failover when an instance fails, and closing. */
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Balancer } from '../../../src/agents/ambassador/balancer.ts'
 import { Listener } from '../../../src/agents/ambassador/listener.ts'
 import { type ForwardingOptions, resolveForwardingOptions } from '../../../src/agents/ambassador/settings.ts'
@@ -180,6 +180,9 @@ describe('a proxied connection', () => {
 
 describe('failover between instances', () => {
   test('retries on another instance, and later connections skip the failed one', async () => {
+    // The failed instance is skipped for 0.1 s, which a busy machine would outlast.
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now())
+    onTestFinished(() => clock.mockRestore())
     const b = await instanceOf('b', echo('b'))
     const listener = await open({}, at('a', await deadPort()), b.instance)
     for (let each = 0; each < 4; each += 1) expect(await ask(listener, 'hi')).toBe('b heard hi')
