@@ -93,14 +93,14 @@ test('each release in the changelog has its sections in the standard order', () 
   }
 })
 
-test('only docs/upgrade.md speaks of earlier releases, and names of files and images have the current version', () => {
+test('the changelog begins with this release, and no guide but docs/upgrade.md names an earlier one', () => {
   const { version } = JSON.parse(read('package.json'))
   const releases = [...read('CHANGELOG.md').matchAll(/^## (.*)/gm)].map(([, release]) => release)
   expect(releases[0]).toBe(version)
   const earlier = new RegExp(`(?<![\\d.])(${releases.slice(1).map(RegExp.escape).join('|')})(?!\\.?\\d)`)
   // The help of --allow-downgrade names the release that it keeps within reach.
   const guides = documents().filter((page) => !['docs/upgrade.md', 'docs/options.md'].includes(page))
-  const pages = ['README.md', 'COMPATIBILITY.md', ...guides, ...listFiles('examples/kubernetes')]
+  const pages = ['README.md', 'COMPATIBILITY.md', ...guides, ...listFiles('examples/kubernetes', '')]
   expect(pages.filter((page) => earlier.test(read(page)))).toEqual([])
 })
 

@@ -28,8 +28,8 @@ const TIMEOUT_MS_DEFAULT = 2_000
 /** The same exit statuses as `muster cluster-health`. */
 const EXIT = { healthy: 0, error: 1, noConnection: 2, unhealthy: 5 } as const
 
-/** Client error codes which mean that no member responded. */
 const NO_RESPONSE_HINT = 'no member answered: start the members or wait until they are ready, and check the endpoints'
+/** Client error codes which mean that no member responded. */
 const NO_RESPONSE_CODES: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
 
 interface StatusFlags extends ConnectionFlags {
