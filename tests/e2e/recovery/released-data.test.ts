@@ -1,4 +1,4 @@
-/** Tests that this release reads everything in a data directory, snapshot, export and `muster init` folders written by 1.3.0. */
+/** Tests that this release reads everything in a data directory, snapshot, export and `muster init` folders of each release since 1.3.0. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -7,7 +7,6 @@ import { quoted } from '../../support/commands.ts'
 import { initCluster, seatOf, stop } from '../../support/init-cluster.ts'
 import { startReleasedCluster } from '../../support/released-cluster.ts'
 
-const FROZEN = join(ROOT, 'tests/old-data/release-1.3.0.tar.gz')
 const DOCUMENT = 'pool: 10\nhosts:\n  - db1\n  - db2\n'
 const TREES = ['/', '/_hidden'].map((key) => `/v2/keys${key}?recursive=true&sorted=true`)
 const ACCESS = ['/v2/auth/users', '/v2/auth/roles', '/v2/auth/enable', '/muster/v1/tokens']
@@ -52,9 +51,9 @@ const everythingOf = async (client) => ({
   responses: await responsesOf(client, [...TREES, ...ACCESS], ['lastUsed']),
 })
 
-/** Runs 1.3.0, kills it, and packs all that it wrote. */
+/** Runs a member, kills it, and packs all that it wrote. That member is 1.3.0, unless an archive of the current commit is to be kept. */
 async function writeArchive(archive) {
-  const site = await startReleasedCluster(['a'])
+  const site = await startReleasedCluster(['a'], undefined, archive && 'HEAD')
   await fill(site)
   writeFileSync(
     site.path('expected.json'),
@@ -109,7 +108,10 @@ test('reads keys, TTLs, documents, users, tokens and history from files freshly 
   await expectEverythingIn(await writeArchive(process.env['UPDATE_ARCHIVE']))
 })
 
-test('reads keys, TTLs, documents, users, tokens and history from the checked-in 1.3.0 archive', async () => {
-  // The member's certificates last a year.
-  await expectEverythingIn(FROZEN, 'muster init --renew')
-})
+test.each(['1.3.0', '2.0.0'])(
+  'reads keys, TTLs, documents, users, tokens and history from the checked-in %s archive',
+  async (release) => {
+    // The member's certificates last a year.
+    await expectEverythingIn(join(ROOT, `tests/old-data/release-${release}.tar.gz`), 'muster init --renew')
+  },
+)
