@@ -75,8 +75,9 @@ test('a member of the last release accepts the longer report, and shows none of 
   })
   expect(JSON.stringify(report)).not.toContain('shop')
   const shell = await openShell()
-  const status = (url: string) =>
-    eventually('the status', () => shell.run(`muster status --no-sync --endpoints ${url}`))
+  // The exit status is 5, because the versions differ.
+  const status = (url: string) => shell.run(`muster status --no-sync --endpoints ${url} || test $? = 5`)
+  await expect.poll(async () => (await status(old.url)).match(/^! .*/gm)).toEqual(['! members run different versions'])
   expect(await status(old.url)).not.toContain('registration')
-  expect(await status(current.url)).toContain('Service "shop" may be running unlisted')
+  await expect.poll(() => status(current.url)).toContain('Service "shop" may be running unlisted')
 })

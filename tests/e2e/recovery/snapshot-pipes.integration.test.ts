@@ -20,7 +20,7 @@ test('snapshot save writes only the snapshot to stdout, a named pipe or a file d
       muster snapshot save /dev/fd/3 3>three.snap >/dev/null
       cat three.snap | muster snapshot restore - --data-dir data`),
   )
-  expect(others).toMatchObject({ code: 0, stdout: expect.stringMatching(/^precious\nprecious\ndata: 1 keys/) })
+  expect(others).toMatchObject({ code: 0, stdout: expect.stringMatching(/^precious\nprecious\ndata: restored 1 keys/) })
   expect((await readdir(folder)).sort()).toEqual(['data', 'one.snap', 'pipe', 'three.snap'])
 })
 
