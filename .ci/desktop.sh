@@ -70,7 +70,8 @@ stage_test() {
 
   served=$(served_so_far)
   report=$desktop/results counted "${offline[@]}" npm test --
-  report=$desktop/results counted "${offline[@]}" npm exec --no -- vitest run --project integration
+  # The simulator has a stage of its own.
+  report=$desktop/results counted "${offline[@]}" npm exec --no -- vitest run --project integration --exclude 'tests/sim/**'
   own_step 'the tests have left that member alone' has_served_nobody_since "$served"
   kill $member && wait $member
 

@@ -86,13 +86,13 @@ stage_programs() {
   wait
 }
 
-# The soak sets SWEEPS to leave that folder to a later stage.
-stage_processes() {
-  local -x CLIENT_RESULTS=$reports/clients PATH=$reports/forge/bin:$PATH
-  mkdir -p "$CLIENT_RESULTS"
-  vitest --project gate $(find tests -name '*.test.ts' ! -path 'tests/tidy/*' ! -path "${SWEEPS:-}/*")
+# All but those of `npm run check`.
+test_files() { find tests -name '*.test.ts' ! -path 'tests/tidy/*'; }
+
+# process_tests FILE…: runs those of the files that start real processes.
+process_tests() {
+  PATH=$reports/forge/bin:$PATH vitest --project gate "$@"
   step 'the main uses work without /proc' unshare --mount sh -c 'mount -t tmpfs none /proc && exec npx --no -- vitest run --project quick tests/e2e/main-uses'
-  step 'the matrix of clients in COMPATIBILITY.md is what ran' node_modules/.bin/node scripts/clients-matrix.ts check "$CLIENT_RESULTS"
 }
 
 # Most of this installs and packs, which takes one core. So two steps run at a time.

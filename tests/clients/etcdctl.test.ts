@@ -55,7 +55,7 @@ describe.skipIf(version === undefined)('etcdctl against etcd and muster', () => 
 function listsOf(setup: Setup): readonly (readonly Command[])[] {
   const auth = [USER_COMMANDS, AUTH_COMMANDS]
   if (setup === 'auth') return auth
-  // What a key command prints does not depend on the setup, so the gate compares those once.
+  // What a key command prints does not depend on the setup, so only the search compares those in every setup.
   const keys = setup === 'one' ? [KEY_COMMANDS] : sized([], [KEY_COMMANDS])
   const common = [...keys, WATCH_COMMANDS, CLUSTER_COMMANDS]
   if (setup === 'tls') return [...common, ...auth]

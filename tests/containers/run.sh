@@ -226,7 +226,7 @@ check 'a Docker daemon of our own starts' start_builder
 [ "$failed" = 0 ] || exit 1
 check 'a base image is made' make_base
 check 'the image builds' build_image
-check 'stand-ins for the images of Python and Traefik are made' make_service_bases
+check_in_soak 'stand-ins for the images of Python and Traefik are made' make_service_bases
 check 'the daemon moves into a network namespace of its own' isolate_docker
 [ "$failed" = 0 ] || exit 1
 check 'the image holds what runs and nothing else, and runs as a plain user' image_is_lean
@@ -259,6 +259,6 @@ check 'it comes back into new volumes as docs/backup.md says' backup_is_restored
 check 'dig finds its services at every member' services_have_names
 check 'all of that keeps the benchmark' benchmark_holds 4
 compose --profile backup down --volumes --timeout 5 >/dev/null 2>&1
-secure_compose_checks
-check 'the example for Compose: an ambassador in front of containers that come and go, with a member less' example_serves
+! is_full || secure_compose_checks
+check_in_soak 'the example for Compose: an ambassador in front of containers that come and go, with a member less' example_serves
 check 'the example for monitoring keeps the benchmark, too' monitoring_is_in_bounds

@@ -186,15 +186,15 @@ secure_compose_checks() {
   check 'no request fails when the leader is killed' under_requests leader_is_killed
   check 'none fails while a good change reaches both services' under_requests good_change_arrives
   check 'none fails while a bad change is refused and reverted' under_requests bad_change_is_refused
-  check_in_soak 'another up starts the killed member, and makes no new cluster or token' keeps_identity up_again
+  check 'another up starts the killed member, and makes no new cluster or token' keeps_identity up_again
   check 'a snapshot is copied out and restored' snapshot_is_restored
   check "a service cannot read the other's settings, and a guest nothing" logins_are_enforced
-  check_in_soak 'down and up keep the cluster and the tokens' keeps_identity down_and_up
-  check_in_soak 'so does a restart of all containers' keeps_identity secure restart
-  check_in_soak 'Traefik restarts when its proxy dies, and stops in order' traefik_restarts_with_proxy
-  check_in_soak 'no request fails while the certificates are renewed' under_requests certificates_are_renewed
-  check_in_soak 'none fails while a member that has lost its volume rejoins' under_requests emptied_member_rejoins
-  check_in_soak 'the snapshot alone restores everything on a new machine' snapshot_is_restored_elsewhere
-  check_in_soak 'members that have all lost their volumes start no empty cluster' emptied_members_found_nothing
+  check 'down and up keep the cluster and the tokens' keeps_identity down_and_up
+  check 'so does a restart of all containers' keeps_identity secure restart
+  check 'Traefik restarts when its proxy dies, and stops in order' traefik_restarts_with_proxy
+  check 'no request fails while the certificates are renewed' under_requests certificates_are_renewed
+  check 'none fails while a member that has lost its volume rejoins' under_requests emptied_member_rejoins
+  check 'the snapshot alone restores everything on a new machine' snapshot_is_restored_elsewhere
+  check 'members that have all lost their volumes start no empty cluster' emptied_members_found_nothing
   check 'down removes the secure example' secure_ends
 }

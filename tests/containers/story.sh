@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # story.sh PACKAGE [PACKAGE_OF_LAST_RELEASE]: three machines with a real systemd live through the commands of docs/init.md and docs/backup.md.
 #
-# The gate plays the first day, a service, the other units, an operator's slips and a restore. TEST_SIZE=full needs both packages.
-# It adds an upgrade, and then plays all steps twice, in an order that TEST_SEED decides.
+# The gate plays the first day, a service, the other units and a restore. TEST_SIZE=full needs both packages.
+# It adds an upgrade and an operator's slips, and then plays all steps twice, in an order that TEST_SEED decides.
 # Needs root, debootstrap, systemd-nspawn, nginx, Traefik, npm and the repository's history. Leaves nothing behind.
 set -uo pipefail
 tests=$(dirname "$(readlink -f "$0")")
@@ -128,7 +128,7 @@ with_last_release() { PATH=$work/last-release/path:$PATH "$@"; }
 step_older_first_day() {
   rm -r muster-cluster
   written=0
-  if [ "${TEST_SIZE:-}" = full ]; then package=old new_machines; else new_machines; fi
+  package=old new_machines
   first_day with_last_release
   test ! -e muster-cluster/a/generation.json
   cp -a muster-cluster old-copy-of-last-release
@@ -235,9 +235,9 @@ boot b 10.0.0.2
 boot c 10.0.0.3
 
 play first_day
-play older_first_day
-[ "${TEST_SIZE:-}" != full ] || play upgrade
-for step in service units failed_restore old_copy lost_folder restore; do play $step; done
+story=(service units restore)
+[ "${TEST_SIZE:-}" != full ] || story=(older_first_day upgrade service units failed_restore old_copy lost_folder restore)
+for step in "${story[@]}"; do play "$step"; done
 steps=()
 [ "${TEST_SIZE:-}" != full ] || steps=({restore,rotate,shrink_and_grow,move,replace_cas,lose_disk,failed_restore,old_copy,lost_folder}{,})
 while [ ${#steps[@]} -gt 0 ]; do

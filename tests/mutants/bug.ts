@@ -25,7 +25,7 @@ export interface Bug {
   readonly seenToo?: string
   /** It shows only in the runs of `tests/sim/lifecycle/`. */
   readonly needsOperator?: boolean
-  /** For a bug that we really had: a run of the simulator that fails with it. `npm test` replays it, and the gate checks that it is not stale. */
+  /** For a bug that we really had: a run of the simulator that fails with it. The gate replays it, and the search checks that it is not stale. */
   readonly regression?: { readonly seed: number; readonly kind: RunKind }
 }
 

@@ -13,7 +13,6 @@ import { BUGS } from './bugs.ts'
 import { Copy, groupsOf, ROOT } from './copy.ts'
 import { checkTypes, type Found, huntAlone, huntByTest, huntTogether } from './hunt.ts'
 import { PAGE, readTable, type Sight, writeTable } from './table.ts'
-import { tenthOf } from './tenth.ts'
 
 const USAGE = `npm run mutants -- [options]
 
@@ -21,7 +20,6 @@ Puts bugs into a copy of the sources, one at a time, and says who sees each.
 
   --only TEXT   only bugs whose name contains it; may be repeated
   --hidden      only bugs that the simulator should see and does not, if the table is right
-  --tenth       all regressions and always the same tenth of the rest, each first in the seed that the table names
   --seeds N     how many seeds the simulator may take for each (2000)
   --workers N   how many to look for at the same time (one for each core)
   --report      print what the simulator says of each failed run
@@ -34,7 +32,6 @@ const { values: options } = parseArgs({
   options: {
     only: { type: 'string', multiple: true },
     hidden: { type: 'boolean', default: false },
-    tenth: { type: 'boolean', default: false },
     seeds: { type: 'string', default: '2000' },
     workers: { type: 'string', default: String(availableParallelism()) },
     report: { type: 'boolean', default: false },
@@ -44,14 +41,13 @@ const { values: options } = parseArgs({
 })
 
 function chosen(sights: ReadonlyMap<string, Sight>): readonly Bug[] {
-  const { only, hidden, tenth } = options
+  const { only, hidden } = options
   const isHidden = ({ name, test }: Bug): boolean => {
     const sight = sights.get(name)
     return test === undefined && (sight?.by === undefined || sight.seeds === undefined)
   }
   const isNamed = ({ name }: Bug): boolean => only?.some((text) => name.includes(text)) ?? true
-  const bugs = BUGS.filter((bug) => isNamed(bug) && (!hidden || isHidden(bug)))
-  return tenth ? tenthOf(bugs, sights) : bugs
+  return BUGS.filter((bug) => isNamed(bug) && (!hidden || isHidden(bug)))
 }
 
 function tell({ bug, by, seeds, report }: Found): void {
@@ -87,8 +83,8 @@ async function main(): Promise<void> {
   const hidden: Bug[] = []
   const unseen: Found[] = []
   await share(bugs, async (copy, bug) => {
-    const found = await huntFirst(copy, bug, sights.get(bug.name), seedsMax)
-    if (found.by !== undefined || bug.test !== undefined || (options.tenth && bug.regression)) note(found)
+    const found = await huntFirst(copy, bug, seedsMax)
+    if (found.by !== undefined || bug.test !== undefined) note(found)
     else if (seedsMax > ALONE_SEEDS) hidden.push(bug)
     else unseen.push(found)
   })
@@ -100,8 +96,8 @@ async function main(): Promise<void> {
   summarize(results)
 }
 
-/** The quick part of a hunt: a test, the seed that its row or the table names, or the first few seeds. */
-async function huntFirst(copy: Copy, bug: Bug, sight: Sight | undefined, seedsMax: number): Promise<Found> {
+/** The quick part of a hunt: a test, the seed that its row names, or the first few seeds. */
+async function huntFirst(copy: Copy, bug: Bug, seedsMax: number): Promise<Found> {
   if (bug.test !== undefined) return huntByTest(copy, bug, bug.test)
   if (bug.regression !== undefined) {
     const { seed } = bug.regression
@@ -111,13 +107,6 @@ async function huntFirst(copy: Copy, bug: Bug, sight: Sight | undefined, seedsMa
       `STALE: seed ${seed} no longer shows "${bug.name}". Look for a new seed with --only, and put it into the bug's row`,
     )
     process.exitCode = 1
-    if (options.tenth) return found
-  }
-  if (options.tenth && sight?.by !== undefined) {
-    const { seeds } = sight
-    const again =
-      seeds === undefined ? await huntByTest(copy, bug, bug.seenToo ?? '') : await huntAlone(copy, bug, seeds, seeds)
-    if (again.by !== undefined) return again
   }
   return huntAlone(copy, bug, 1, Math.min(ALONE_SEEDS, seedsMax))
 }

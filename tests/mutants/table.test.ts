@@ -1,8 +1,7 @@
-/** Tests the README table that the mutation runner writes, and the selection of bugs for CI. */
+/** Tests the README table that the mutation runner writes. */
 import { expect, test } from 'vitest'
 import type { Bug } from './bug.ts'
 import { readTable, type Sight, writeTable } from './table.ts'
-import { tenthOf } from './tenth.ts'
 
 const PLACE = '<!-- mutants: written by `npm run mutants -- --write` -->\n<!-- /mutants -->'
 
@@ -26,15 +25,4 @@ test('reads back the table as written, and leaves the rest of the page unchanged
 
 test('rejects a page without the table markers', () => {
   expect(() => readTable('nothing')).toThrow('has no place for the table')
-})
-
-test('CI selects every tenth bug, ordered by the number of seeds needed to detect it', () => {
-  const bugs = Array.from({ length: 47 }, (_, i) => bug(`bug ${i}`))
-  const sights = new Map<string, Sight>(bugs.map(({ name }, i) => [name, { by: '*keys*', seeds: i }]))
-  expect(tenthOf(bugs, sights).map(({ name }) => name)).toEqual(['bug 37', 'bug 27', 'bug 17', 'bug 7'])
-})
-
-test('CI selects every bug that has a regression seed', () => {
-  const real = { ...bug('real'), regression: { seed: 5, kind: 'small' } }
-  expect(tenthOf([bug('other'), real], new Map())).toEqual([real])
 })

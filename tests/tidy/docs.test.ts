@@ -104,6 +104,12 @@ test('the changelog begins with this release, and no guide but docs/upgrade.md n
   expect(pages.filter((page) => earlier.test(read(page)))).toEqual([])
 })
 
+test('every test that .ci/soak-only.txt names exists', () => {
+  const named = read('.ci/soak-only.txt').match(/^[^#\n].*/gm) ?? []
+  expect(named).not.toEqual([])
+  expect(named.filter((path) => !existsSync(join(ROOT, path)))).toEqual([])
+})
+
 test('links between documentation pages point to existing files', () => {
   const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]
   const broken = pages.flatMap((page) => {

@@ -33,7 +33,7 @@ export interface Fault {
   failedCall(): string | undefined
 }
 
-/** @param musts calls that the gate always fails, beside its share. */
+/** @param musts calls that even a short run fails, beside its share. */
 export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /^$/): Promise<void> {
   const scratch = await scratchDir()
   const [program, list] = [join(scratch, 'fail-call'), join(scratch, 'calls')]
