@@ -28,8 +28,10 @@ export interface RemoteStatus {
   readonly traffic: Readonly<TrafficCounters>
 }
 
-/** The members of a cluster never start at the same moment. For this long, one that does not listen yet is no cause for a warning. */
+/** The members of a cluster never start at the same moment. For this long, one that has not started is no cause for a warning. */
 const START_GRACE_MS = 30_000
+/** A peer that has not started does not listen, or does not know the other members yet. */
+const NOT_STARTED_CODES: ReadonlySet<PeerErrorCode> = new Set(['MUSTER_PEER_REFUSED', 'MUSTER_PEER_UNKNOWN'])
 
 export class RemotePeer {
   readonly id: MemberId
@@ -307,7 +309,7 @@ export class RemotePeer {
     const code = cause instanceof PeerError ? cause.code : 'MUSTER_PEER_CLOSED'
     const { clock, log } = this.#options
     this.#lastFailure = { code, message: cause.message }
-    const failure = code === 'MUSTER_PEER_REFUSED' && clock.monotonicMs() < this.#startGraceEndMs ? 'notStarted' : code
+    const failure = NOT_STARTED_CODES.has(code) && clock.monotonicMs() < this.#startGraceEndMs ? 'notStarted' : code
     if (failure === this.#loggedFailure) return
     this.#loggedFailure = failure
     const fields = { remote: this.id, url: this.url, code }

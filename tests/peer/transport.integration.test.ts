@@ -131,6 +131,16 @@ describe('dialling', () => {
     await expect.poll(refused).toEqual(['b', 'c'])
   })
 
+  test('a peer that does not know this member yet causes a warning only if it is late', async () => {
+    const a = await member({ id: 'a', limits: { backoffMsMin: 1, backoffMsMax: 1 } })
+    a.meet(await member({ id: 'b', isMember: () => false }))
+    await expect.poll(() => statusOf(a, 'b').lastFailure?.code).toBe('MUSTER_PEER_UNKNOWN')
+    expect(a.log.matching('warn', 'MUSTER_PEER_UNKNOWN')).toEqual([])
+    const clock = vi.spyOn(realClock, 'monotonicMs').mockImplementation(() => performance.now() + 30_000)
+    onTestFinished(() => clock.mockRestore())
+    await expect.poll(() => a.log.matching('warn', 'MUSTER_PEER_UNKNOWN')).toHaveLength(1)
+  })
+
   test('the URLs of a peer are tried one after another', async () => {
     const a = await member({ id: 'a', limits: { backoffMsMin: 60_000, backoffMsMax: 60_000 } })
     const b = await member({ id: 'b' })
