@@ -95,13 +95,18 @@ export class SpareSpace {
     return space === undefined || space.freeBytes - bytes >= compactionMarginOf(space.totalBytes)
   }
 
-  /** Starts the space checks for a new generation. Its compressed size is not known in advance, so space is checked chunk by chunk. */
-  beginFullWrite(): RequireSpace {
+  /**
+   * Starts the space checks for a new generation. Its compressed size is not known in advance, so space is checked chunk by chunk.
+   *
+   * @param freesSpace The generation replaces a far larger one, so it needs only the margin of a compaction, and never waits for a backoff.
+   */
+  beginFullWrite(freesSpace = false): RequireSpace {
     let firstFreeBytes: number | undefined
     let copiedBytes = 0
     return async (bytes) => {
       const space = await this.runExclusive(this.#getDiskSpace)
       if (space === undefined) return
+      if (freesSpace && space.freeBytes - bytes >= compactionMarginOf(space.totalBytes)) return
       firstFreeBytes ??= space.freeBytes
       copiedBytes += bytes
       const last = this.#lastFailure

@@ -321,14 +321,14 @@ export class Storage implements Disk, HistoryReader {
     return generation.number
   }
 
-  /** Writes a full checkpoint into a new LevelDB, because a damaged LevelDB cannot be trusted. */
+  /** Writes a full checkpoint into a new LevelDB, because the old one is damaged, or has no room to merge its tables. */
   async #rewrite(old: Generation, checkpoint: Checkpoint): Promise<boolean> {
     await this.#history.close()
     await this.#addBlocks(old, checkpoint)
     const fresh = this.#newGeneration(old.blocks)
     fresh.lostUpToIndex = old.lostUpToIndex
     try {
-      await this.#save(fresh, checkpoint, this.#spareSpace.beginFullWrite())
+      await this.#save(fresh, checkpoint, this.#spareSpace.beginFullWrite(checkpoint.freesSpace))
     } catch (error) {
       // The old generation lacks the changes of this checkpoint.
       old.isBroken = true

@@ -75,6 +75,8 @@ export interface LogWrite {
 
 export interface Checkpoint extends CheckpointData {
   readonly membership: Membership
+  /** It is full only in order to leave deleted keys behind. So it may use as much of the free space as a compaction. */
+  readonly freesSpace?: boolean
 }
 
 /**

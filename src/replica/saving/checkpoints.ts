@@ -22,10 +22,11 @@ export interface CheckpointBounds {
 const OVERDUE_FACTOR = 4
 
 /**
- * How much of a checkpoint fits on the disk. With `keysOnly` the checkpoint discards all past events. With `none` it is deferred, and the
- * log keeps the changes, which the caller has to bound by rejecting writes.
+ * Which checkpoint fits on the disk. With `rewrite`, only a full one does, which leaves the deleted keys behind. With `keysOnly`, that one
+ * also has to discard all past events. With `none` it is deferred, and the log keeps the changes, which the caller has to bound by
+ * rejecting writes.
  */
-export type CheckpointCapacity = 'enough' | 'keysOnly' | 'none'
+export type CheckpointCapacity = 'enough' | 'rewrite' | 'keysOnly' | 'none'
 
 const NO_HISTORY: Checkpoint['retentionBounds'] = { eventsMax: 0, bytesMax: 0 }
 
@@ -62,7 +63,7 @@ export class Checkpoints {
     return this.#savedIndex
   }
 
-  /** The last entry of the last full checkpoint, which is written after damage. */
+  /** The last entry of the last full checkpoint that was written after damage. */
   get fullCheckpoint(): LogPosition | undefined {
     return this.#fullCheckpoint
   }
@@ -100,7 +101,9 @@ export class Checkpoints {
       return undefined
     }
     if (capacity === 'keysOnly') store.history.clearUpTo(store.storeIndex)
-    const data = store.captureCheckpoint(this.#needsFull)
+    const isRepair = this.#needsFull
+    const freesSpace = capacity !== 'enough'
+    const data = store.captureCheckpoint(isRepair || freesSpace)
     const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
     this.#needsFull = false
     this.#entries = 0
@@ -110,7 +113,8 @@ export class Checkpoints {
       ...data,
       retentionBounds: keptBounds,
       membership,
-      onFinished: (isSaved) => this.#onFinished(data, isSaved, waiting),
+      freesSpace,
+      onFinished: (isSaved) => this.#onFinished(data, isRepair, isSaved, waiting),
     }
   }
 
@@ -128,7 +132,8 @@ export class Checkpoints {
   }
 
   #onFinished(
-    { stateMeta, isFull, markSaved }: Omit<Checkpoint, 'membership'>,
+    { stateMeta, markSaved }: Omit<Checkpoint, 'membership'>,
+    isRepair: boolean,
     isSaved: boolean,
     waiting: (() => void)[],
   ): void {
@@ -141,7 +146,8 @@ export class Checkpoints {
     }
     const { appliedIndex: index, appliedTerm: term, stampMs } = stateMeta
     this.#savedIndex = Math.max(this.#savedIndex, index)
-    if (isFull) this.#fullCheckpoint = { index, term, stampMs }
+    // Only a repair drops the log. A follower that is short of space can catch up from the log, but not from a snapshot.
+    if (isRepair) this.#fullCheckpoint = { index, term, stampMs }
     for (const done of waiting) done()
   }
 }

@@ -59,6 +59,8 @@ const COMPACTION_PAUSE_FACTORS = { ample: 10, low: 10, full: 1, out: 1 } as cons
 const COMPACTION_PAUSE_MS_MIN = 500
 /** The pause while garbage is using up the reserve. */
 const URGENT_COMPACTION_PAUSE_MS = 20
+/** A new LevelDB holds the keys twice for a moment: in its journal and a table, or in a merge. */
+const REWRITE_COPIES = 2
 /** A log record occupies whole sectors. */
 const RECORD_OVERHEAD_BYTES = 512
 
@@ -107,8 +109,10 @@ interface DiskSample extends DiskMeasurement {
 
 /** The budget of a disk on which less than the reserve is free, with the counters of the moment at which it was measured. */
 interface DiskShortage extends DiskBudget {
-  /** `reclaimCostBytes` without the history. */
-  readonly keysOnlyCostBytes: number
+  /** What a full checkpoint writes of the keys, before the old one is deleted. */
+  readonly rewriteCostBytes: number
+  /** What any checkpoint writes to the history. */
+  readonly eventBytes: number
   /** More than half of the store was deleted since the last checkpoint. */
   readonly isMostlyDeleted: boolean
   readonly writtenBytes: number
@@ -207,9 +211,11 @@ export class DiskSpaceMonitor {
     const appliedBytes = Math.max(0, this.#parts.replica.store.unsavedBytes - shortage.unsavedBytes)
     const freeBytes = shortage.freeBytes - this.#writtenSince(shortage) - appliedBytes
     if (fitsCheckpoint({ ...shortage, freeBytes })) return 'enough'
-    const { keysOnlyCostBytes: reclaimCostBytes, isMostlyDeleted } = shortage
+    const { rewriteCostBytes, eventBytes, isMostlyDeleted } = shortage
+    const fits = (reclaimCostBytes: number): boolean => fitsCheckpoint({ ...shortage, freeBytes, reclaimCostBytes })
+    if (!isMostlyDeleted || !fits(rewriteCostBytes)) return 'none'
+    if (fits(rewriteCostBytes + eventBytes)) return 'rewrite'
     // Delete events hold the deleted values. If they had to fit too, deleting more keys would never help.
-    if (!isMostlyDeleted || !fitsCheckpoint({ ...shortage, freeBytes, reclaimCostBytes })) return 'none'
     this.#parts.log.warn({}, HISTORY_DISCARDED)
     return 'keysOnly'
   }
@@ -249,18 +255,19 @@ export class DiskSpaceMonitor {
       store,
       Math.min(eventHistoryBytes, retentionShareOf(diskBytes, quotaBytes)),
     )
-    const mergeBytes = Math.min(storeBytes, checkpointBytes + rowBytes)
+    // LevelDB may start a merge before it has the deletes of the checkpoint, as when it is opened. That merge copies the deleted keys.
+    const mergeBytes = Math.min(storeBytes + store.tree.removedBytes, checkpointBytes + rowBytes)
     // The output of a running compaction has already reduced the free space.
     const mergedBytes = Math.min(
       mergeBytes,
       Math.max(0, checkpointBytes - (this.#compactingFromBytes ?? checkpointBytes)),
     )
-    const costOf = (bytes: number): number => Math.max(0, capReclaimCost(bytes, diskBytes) - mergedBytes)
     return {
       diskBytes,
       freeBytes,
-      reclaimCostBytes: costOf(rowBytes + eventBytes + mergeBytes),
-      keysOnlyCostBytes: costOf(rowBytes + mergeBytes),
+      reclaimCostBytes: Math.max(0, capReclaimCost(rowBytes + eventBytes + mergeBytes, diskBytes) - mergedBytes),
+      rewriteCostBytes: REWRITE_COPIES * Math.min(storeBytes, checkpointBytes + rowBytes),
+      eventBytes,
       isMostlyDeleted: store.tree.removedBytes > storeBytes,
       writtenBytes,
       unsavedBytes: store.unsavedBytes,

@@ -3,7 +3,7 @@
  *
  * Every write takes space, even if it does not grow the store. Only a checkpoint and a compaction free that space, and both need space
  * first. So a member accepts writes only while those two still fit. The free space beyond them is the headroom. Deletes are accepted for
- * longer, because they make the compaction smaller.
+ * longer, because the keys that remain may then fit into a new checkpoint.
  */
 
 import { compactionMarginOf, freeSpaceFloorOf, reservedBytesOf } from '../../disk/spare-space.ts'

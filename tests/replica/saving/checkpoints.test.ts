@@ -167,6 +167,14 @@ describe('checkpoints when disk space is low', () => {
     expect(take()).toMatchObject({ isFull: true })
   })
 
+  test('a rewrite is a full checkpoint that keeps the log, unlike a repair', () => {
+    const { checkpoints, turn } = make({}, () => 'rewrite')
+    const checkpoint = turn(10)
+    expect(checkpoint).toMatchObject({ isFull: true, freesSpace: true })
+    checkpoint.onFinished(true)
+    expect([checkpoints.savedIndex, checkpoints.fullCheckpoint]).toEqual([10, undefined])
+  })
+
   test('a keys-only checkpoint discards all event history', () => {
     const { rig, turn } = make({}, () => 'keysOnly')
     rig.do(command.set('/a'))

@@ -187,5 +187,12 @@ test('discards the event history only if most keys were deleted and the checkpoi
   for (let at = 4; at < 7; at++) rig.do(command.remove(`/${at}`))
   expect(await stateAt(9)).toBe('deletes keysOnly')
   expect(await stateAt(3)).toBe('deletes none')
-  expect(await stateAt(10.5)).toBe('deletes enough')
+  expect(await stateAt(13.5)).toBe('deletes rewrite')
+})
+
+test('writes to the saved tables only if a merge that copies the deleted keys fits', async () => {
+  const { rig, stateAt } = watchSmallDisk()
+  for (let at = 0; at < 9; at++) rig.do(command.remove(`/${at}`))
+  expect(await stateAt(10.5)).toBe('deletes rewrite')
+  expect(await stateAt(17.5)).toBe('deletes enough')
 })
