@@ -124,7 +124,13 @@ const OTHERS: readonly Explanation[] = [
   // Last: whatever else differs beside such a character is explained by its own row.
   row(
     'stores bytes that are not UTF-8, and shows each as `\\ufffd`',
-    ({ step, sendsBytes }, { etcd }) => sendsBytes && (isReplaceable(step) || etcd.includes(REPLACED)),
+    ({ step, sendsBytes }, { etcd, muster }) => {
+      if (sendsBytes) return isReplaceable(step) || etcd.includes(REPLACED)
+      // etcd shows each byte of a broken sequence, and muster one character for all of it.
+      const merged = (text: string): string =>
+        text.replace(/(\\ufffd)+/g, REPLACED).replace(/\nContent-Length: \d+/, '')
+      return isReplaceable(step) && merged(etcd) === merged(muster)
+    },
     true,
   ),
 ]

@@ -52,6 +52,15 @@ test("tolerates chunked encoding when escaping U+FFFD makes muster's response lo
   expect(new Uses().explain(observation, { ...shown, muster: shown.muster.replace('z', 'y') })).toBeUndefined()
 })
 
+test('tolerates one U+FFFD for a broken sequence of two bytes, and no other difference beside it', () => {
+  const observation = {
+    step: { kind: 'ask', target: '/', headers: [], body: 'value=%E2%82' },
+  } as unknown as Observation
+  const shown = { etcd: '{"value":"z\\ufffd\\ufffd"}', muster: '{"value":"z\\ufffd"}' }
+  expect(new Uses().explain(observation, shown)?.entry).toContain('bytes that are not UTF-8')
+  expect(new Uses().explain(observation, { ...shown, muster: shown.muster.replace('z', 'y') })).toBeUndefined()
+})
+
 const missing = whyNoEtcd()
 
 describe.skipIf(missing !== undefined)(
