@@ -38,6 +38,8 @@ const VITALS = v.object({
   limitedBy: v.fallback(v.optional(v.literal('disk')), undefined),
   /** The writes that the member's free disk space allows. Absent means `all`. Release 1.3.0 neither sends nor reads it. */
   allowance: v.fallback(v.optional(v.picklist(WRITE_ALLOWANCES)), undefined),
+  /** The size of the member's store. Release 1.3.0 neither sends nor reads it. */
+  storeBytes: v.fallback(v.optional(COUNT), undefined),
 })
 export type MemberVitals = Readonly<v.InferOutput<typeof VITALS>>
 
@@ -50,8 +52,8 @@ export interface VitalsHandlers {
 export function serveVitals(routes: FastifyInstance, handlers: VitalsHandlers): void {
   routes.post(VITALS_PATH, async ({ headers, query }) => {
     const fields = query as Readonly<Record<string, unknown>>
-    const numbers = { wallMs: Number(fields['wallMs']), storeLimit: Number(fields['storeLimit']) }
-    const vitals = parseWith(VITALS, { ...fields, ...numbers })
+    const numbers = ['wallMs', 'storeLimit', 'storeBytes'].map((name) => [name, Number(fields[name])])
+    const vitals = parseWith(VITALS, { ...fields, ...Object.fromEntries(numbers) })
     return JSON.stringify(handlers.exchange(senderOf(headers), vitals))
   })
 }

@@ -56,7 +56,9 @@ const FULL_DISK_MESSAGES = {
 
 export interface PeerVitalsParts {
   readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'transferLeadership' | 'commitIndex'> & {
-    readonly store: Pick<Replica['store'], 'appliedIndex'>
+    readonly store: Pick<Replica['store'], 'appliedIndex'> & {
+      readonly tree: Pick<Replica['store']['tree'], 'bytes' | 'removedBytes'>
+    }
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
   readonly space: Pick<
@@ -134,7 +136,9 @@ export class PeerVitals implements VitalsHandlers {
       if (dropsEntries) return false
       // The majority needs this member, so it accepts whatever fits into the log.
       if (!this.#hasLessSpaceThanMajority) return this.#claimSpaceFor(message.entries, false)
-      // This member keeps its last free space for a compaction, which only deletes make smaller.
+      // The deletes that would free this member's disk come later in the log.
+      if (this.#isMostlyDeletedAt(message.from)) return this.#claimSpaceFor(message.entries, false)
+      // This member keeps its last free space for a checkpoint, which only deletes make smaller.
       return message.entries.some(deletesKeys) && this.#claimSpaceFor(message.entries, true)
     })
   }
@@ -145,6 +149,13 @@ export class PeerVitals implements VitalsHandlers {
     const bytes = entries.reduce((sum, { data }) => sum + data.length, 0)
     if (!keepsHeadroom) return space.tryClaim(bytes, false)
     return space.tryClaim(bytes, true) || (entries.every(isDeleteEntry) && space.tryClaim(bytes, false))
+  }
+
+  /** Whether that member's store is less than half of what this member's disk holds. */
+  #isMostlyDeletedAt(id: MemberId): boolean {
+    const { bytes, removedBytes } = this.#parts.replica.store.tree
+    const storeBytes = this.#received.get(id)?.storeBytes
+    return storeBytes !== undefined && 2 * storeBytes < bytes + removedBytes
   }
 
   /** A majority accepts writes for which this member has no disk space. */
@@ -216,6 +227,7 @@ export class PeerVitals implements VitalsHandlers {
       room: this.#worstStage,
       wallMs: clock.wallMs(),
       storeLimit,
+      storeBytes: replica.store.tree.bytes,
       ...(storeLimit < memory.ownLimitBytes && { limitedBy: 'disk' }),
       ...(allowance !== 'all' && { allowance }),
     }

@@ -35,11 +35,14 @@ interface Scenario {
   readonly leftMib: number
   readonly valueBytes: number
   readonly cure: Cure
+  readonly overwriteBytes?: number
 }
 
 const QUICK: readonly Scenario[] = [
   { members: 1, short: 1, leftMib: 13, valueBytes: 30_000, cure: 'freeing the disk' },
   { members: 3, short: 2, leftMib: 9, valueBytes: 30_000, cure: 'deleting keys one by one' },
+  // It falls behind by so little that the leader sends no snapshot. So it gets the deletes only after the overwrites.
+  { members: 3, short: 1, leftMib: 13, valueBytes: 30_000, cure: 'deleting a directory', overwriteBytes: 1_200_000 },
 ]
 
 /** The others go on without it, so it falls behind. */
@@ -81,7 +84,7 @@ async function startOnSmallDisks(count: number) {
 
 test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...sweep()])])(
   `$short of $members members with $leftMib MiB free survive overwrites of $valueBytes bytes, and recover by $cure (seed ${SEED})`,
-  async ({ members: count, short, leftMib, valueBytes, cure }) => {
+  async ({ members: count, short, leftMib, valueBytes, cure, overwriteBytes = OVERWRITE_BYTES }) => {
     const { cluster, members, start } = await startOnSmallDisks(count)
     let serving: readonly MemberProcess[] = members
     const memberAt = (at: number) => serving[at % serving.length] as MemberProcess
@@ -111,7 +114,7 @@ test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...swee
       let bytes = 0
       let refusals = 0
       await byClients(async (member, own) => {
-        for (let at = 0; bytes < OVERWRITE_BYTES && refusals < REFUSALS_MAX; at++) {
+        for (let at = 0; bytes < overwriteBytes && refusals < REFUSALS_MAX; at++) {
           if (await put(member, own[at % own.length] as string)) bytes += valueBytes
           else refusals += 1
         }

@@ -34,7 +34,7 @@ function memberWith(allowance: WriteAllowance, others: readonly (WriteAllowance 
   const replica = {
     id: 'a',
     commitIndex: 10,
-    store: { appliedIndex: 10 },
+    store: { appliedIndex: 10, tree: { bytes: 600, removedBytes: 400 } },
     members: { membership: { voters: ['a', 'b', 'c'] } },
     roleView: { role: 'follower' },
     transferLeadership: vi.fn(),
@@ -72,6 +72,17 @@ test('a member low on disk that the majority does not need accepts only batches 
   expect(memberWith('deletes').vitals.filterIncoming([mixed]), 'no checkpoint would fit').toEqual([])
   expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'delete' })
   expect(memberWith('deletes').takes()).toMatchObject({ fromClients: 'delete', appended: 'delete' })
+})
+
+test("a member low on disk catches up from the log once the leader's store is under half of its own", () => {
+  const { vitals, space } = memberWith('deletes')
+  const takesAt = (storeBytes: number | undefined): boolean => {
+    vitals.exchange('b', { room: 'ample', wallMs: 0, storeBytes })
+    return vitals.filterIncoming([{ ...ENTRIES, from: 'b' }]).length > 0
+  }
+  expect([undefined, 500, 499].map(takesAt)).toEqual([false, false, true])
+  space.fitsLog = false
+  expect(takesAt(499)).toBe(false)
 })
 
 test.for([
