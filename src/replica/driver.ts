@@ -117,11 +117,17 @@ export class Driver {
     this.#releaseWaiters()
   }
 
-  /** Rewrites the state from memory, and drops the log that it covers. Use it when the checkpoint or the log is damaged. */
-  async repair(): Promise<void> {
+  /**
+   * Rewrites the state from memory, and drops the log that it covers. Use it when the checkpoint or the log is damaged. It waits for disk
+   * space.
+   *
+   * @returns false if the loop has stopped or failed, so that the rewrite may be incomplete.
+   */
+  async repair(): Promise<boolean> {
     this.#options.disk.rotateLog()
     await this.#requestAndWait((replica, done) => replica.requestCheckpoint(done, true))
     await this.#requestAndWait((replica, done) => replica.requestFlush(done))
+    return !this.#failed && !this.#stopping
   }
 
   /**

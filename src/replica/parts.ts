@@ -54,7 +54,7 @@ export interface ReplicaParts {
   /** Whether this member's disk is too full to retain extra log for a slow follower. Defaults to false. */
   readonly isDiskSpaceLow?: () => boolean
   /** How much of a checkpoint fits on this member's disk. By default all of it. */
-  readonly checkpointCapacity?: () => CheckpointCapacity
+  readonly checkpointCapacity?: (isRepair: boolean) => CheckpointCapacity
   /** Returns the highest feature level that a member agrees to. If absent, this member never raises the cluster's feature level. */
   readonly agreedLevel?: AgreedLevel
   /** Called once, during an iteration, when this member has applied its own removal. */

@@ -158,12 +158,18 @@ describe('checkpoints', () => {
     await driver.stop()
   })
 
+  test('do not count as repaired when the disk write fails', async () => {
+    const { checkpoints, driver } = await startDriven()
+    checkpoints.fail('no space left')
+    expect(await driver.repair()).toBe(false)
+  })
+
   test('are rewritten from memory by a repair, which also drops the log that they cover', async () => {
     const { driver, files, replica, write, restart } = await startDriven()
     for (let at = 0; at < 15; at++) await write(`/k/${at}`)
     for (const rows of files.tables.values()) rows.clear()
     await expect(restart()).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
-    await driver.repair()
+    expect(await driver.repair()).toBe(true)
     const { raft, store } = await restart()
     expect([store.digest(), raft.logStart.index, raft.entries]).toEqual([
       replica.store.digest(),

@@ -37,11 +37,13 @@ export interface PendingCheckpoint extends Checkpoint {
 
 export class Checkpoints {
   readonly #bounds: CheckpointBounds
-  readonly #capacity: () => CheckpointCapacity
+  readonly #capacity: (isRepair: boolean) => CheckpointCapacity
   #entries = 0
   #bytes = 0
   #inProgress = 0
   #waiting: (() => void)[] = []
+  /** Those who wait for a repair. Unlike the others, they keep waiting while it is deferred. */
+  #waitingForFull: (() => void)[] = []
   #needsFull = false
   /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
@@ -52,7 +54,11 @@ export class Checkpoints {
    * @param logStartIndex The checkpoint read at startup may never have been synced, so the log is trimmed further only after the next one.
    * @param capacity Called just before each checkpoint is captured.
    */
-  constructor(bounds: CheckpointBounds, logStartIndex: Index, capacity = (): CheckpointCapacity => 'enough') {
+  constructor(
+    bounds: CheckpointBounds,
+    logStartIndex: Index,
+    capacity: (isRepair: boolean) => CheckpointCapacity = () => 'enough',
+  ) {
     this.#capacity = capacity
     this.#bounds = bounds
     this.#savedIndex = logStartIndex
@@ -68,9 +74,13 @@ export class Checkpoints {
     return this.#fullCheckpoint
   }
 
-  /** Calls `done` when a checkpoint holds everything applied so far, or is deferred, since a member must be able to stop on a full disk. */
+  /**
+   * Calls `done` when a checkpoint holds everything applied so far. Unless `isFull`, it is also called when the checkpoint is deferred, since
+   * a member must be able to stop on a full disk.
+   */
   request(done: () => void, isFull: boolean): void {
-    this.#waiting.push(done)
+    if (isFull) this.#waitingForFull.push(done)
+    else this.#waiting.push(done)
     this.#needsFull ||= isFull
   }
 
@@ -93,15 +103,16 @@ export class Checkpoints {
     if (!isWanted || (!this.isOverdue(store) && (this.#inProgress > 0 || store.isSweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
-    // A full checkpoint goes into a new generation, which checks for free space as it is written.
-    const capacity = dueRatio === 0 || this.#needsFull ? 'enough' : this.#capacity()
+    const isRepair = this.#needsFull
+    const hasWork = dueRatio > 0 || isRepair
+    const capacity = hasWork ? this.#capacity(isRepair) : 'enough'
     this.#isDeferred = capacity === 'none'
-    if (this.#isDeferred || (dueRatio === 0 && !this.#needsFull)) {
+    if (this.#isDeferred || !hasWork) {
       for (const done of waiting) done()
       return undefined
     }
     if (capacity === 'keysOnly') store.history.clearUpTo(store.storeIndex)
-    const isRepair = this.#needsFull
+    const waitingForFull = this.#waitingForFull.splice(0)
     const freesSpace = capacity !== 'enough'
     const data = store.captureCheckpoint(isRepair || freesSpace)
     const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
@@ -114,7 +125,7 @@ export class Checkpoints {
       retentionBounds: keptBounds,
       membership,
       freesSpace,
-      onFinished: (isSaved) => this.#onFinished(data, isRepair, isSaved, waiting),
+      onFinished: (isSaved) => this.#onFinished(data, isRepair, isSaved, { waiting, waitingForFull }),
     }
   }
 
@@ -135,19 +146,20 @@ export class Checkpoints {
     { stateMeta, markSaved }: Omit<Checkpoint, 'membership'>,
     isRepair: boolean,
     isSaved: boolean,
-    waiting: (() => void)[],
+    { waiting, waitingForFull }: Record<'waiting' | 'waitingForFull', (() => void)[]>,
   ): void {
     this.#inProgress -= 1
     markSaved()
     if (!isSaved) {
       this.#needsFull = true
       this.#waiting.push(...waiting)
+      this.#waitingForFull.push(...waitingForFull)
       return
     }
     const { appliedIndex: index, appliedTerm: term, stampMs } = stateMeta
     this.#savedIndex = Math.max(this.#savedIndex, index)
     // Only a repair drops the log. A follower that is short of space can catch up from the log, but not from a snapshot.
     if (isRepair) this.#fullCheckpoint = { index, term, stampMs }
-    for (const done of waiting) done()
+    for (const done of [...waiting, ...waitingForFull]) done()
   }
 }

@@ -102,7 +102,7 @@ export function buildReplication(
     agreedLevel,
     hasSpace: () => lazyParts.health().vitals.hasSpace(),
     isDiskSpaceLow: () => lazyParts.health().diskSpace.isBelowReserve,
-    checkpointCapacity: () => lazyParts.health().diskSpace.checkpointCapacity(),
+    checkpointCapacity: (isRepair) => lazyParts.health().diskSpace.checkpointCapacity(isRepair),
     onRemoved: () => lazyParts.removal().onRemoved(),
     onRolledBack: (member) =>
       replica.requestFlush(() => {

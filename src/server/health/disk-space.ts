@@ -117,6 +117,7 @@ interface DiskShortage extends DiskBudget {
   readonly isMostlyDeleted: boolean
   readonly writtenBytes: number
   readonly unsavedBytes: number
+  readonly hasPurges: boolean
 }
 
 export class DiskSpaceMonitor {
@@ -124,6 +125,7 @@ export class DiskSpaceMonitor {
   #space: SpaceStatus = { stage: 'ample', limitedBy: 'disk', leftBytes: 0 }
   #measured: DiskMeasurement | undefined
   #hasPolled = false
+  #isRepairDeferred = false
   #shortage: DiskShortage | undefined
   #allowance: WriteAllowance = 'all'
   /** The size of the writes that were admitted since the last measurement began. */
@@ -157,7 +159,7 @@ export class DiskSpaceMonitor {
 
   /** A snapshot or a repair did not fit on the disk. */
   get lacksSpaceForSnapshot(): boolean {
-    return this.#parts.disk.lacksSpace
+    return this.#isRepairDeferred || this.#parts.disk.lacksSpace
   }
 
   /** Less than the reserve is free. */
@@ -204,10 +206,20 @@ export class DiskSpaceMonitor {
   }
 
   /** Called just before a checkpoint is taken. */
-  checkpointCapacity(): CheckpointCapacity {
+  checkpointCapacity(isRepair = false): CheckpointCapacity {
+    const hasPurges = this.#parts.replica.store.purges.length > 0
+    // Memory may hold the only intact copy, so a member that stops makes a last attempt. A purge is still in the log at the next start.
+    if (isRepair && !hasPurges && this.#stopping?.aborted) return 'enough'
+    // Wait for a measurement that counts the purge, or the changes that a start has replayed because a full disk kept them out of a checkpoint.
+    if (!this.#hasPolled || (hasPurges && this.#shortage?.hasPurges === false)) return 'none'
+    const capacity = this.#measuredCapacity()
+    this.#isRepairDeferred = isRepair && capacity === 'none'
+    return capacity
+  }
+
+  #measuredCapacity(): CheckpointCapacity {
     const shortage = this.#shortage
-    // A start replays the changes that a full disk kept out of the last checkpoint. They may still not fit.
-    if (shortage === undefined) return this.#hasPolled ? 'enough' : 'none'
+    if (shortage === undefined) return 'enough'
     const appliedBytes = Math.max(0, this.#parts.replica.store.unsavedBytes - shortage.unsavedBytes)
     const freeBytes = shortage.freeBytes - this.#writtenSince(shortage) - appliedBytes
     if (fitsCheckpoint({ ...shortage, freeBytes })) return 'enough'
@@ -247,13 +259,14 @@ export class DiskSpaceMonitor {
   }
 
   #shortageOf(measured: DiskSample, writtenBytes: number): DiskShortage | undefined {
-    const { diskBytes, rawFreeBytes: freeBytes, storeBytes, checkpointBytes } = measured
+    const { diskBytes, rawFreeBytes: freeBytes, storeBytes, checkpointBytes, fileBytes } = measured
     if (freeBytes >= reservedBytesOf(diskBytes)) return undefined
     const { replica, quotaBytes, eventHistoryBytes } = this.#parts
     const { store } = replica
     const { rowBytes, eventBytes } = estimateUnsaved(
       store,
       Math.min(eventHistoryBytes, retentionShareOf(diskBytes, quotaBytes)),
+      fileBytes - checkpointBytes,
     )
     // LevelDB may start a merge before it has the deletes of the checkpoint, as when it is opened. That merge copies the deleted keys.
     const mergeBytes = Math.min(storeBytes + store.tree.removedBytes, checkpointBytes + rowBytes)
@@ -271,6 +284,7 @@ export class DiskSpaceMonitor {
       isMostlyDeleted: store.tree.removedBytes > storeBytes,
       writtenBytes,
       unsavedBytes: store.unsavedBytes,
+      hasPurges: store.purges.length > 0,
     }
   }
 

@@ -51,8 +51,8 @@ export class PurgeEraser {
   async #rewrite(): Promise<void> {
     this.#awaitedIndex = undefined
     this.#isRewriting = true
-    await this.#parts.driver.repair()
+    const isRewritten = await this.#parts.driver.repair()
     this.#isRewriting = false
-    if (!this.#parts.stopping.aborted) this.#parts.log.info({}, 'the data were rewritten without the purged values')
+    if (isRewritten) this.#parts.log.info({}, 'the data were rewritten without the purged values')
   }
 }

@@ -31,7 +31,7 @@ const HYSTERESIS = 3 / 2
 /** The history keeps its window, plus up to 50% more in older changes. */
 const HISTORY_FACTOR = 3 / 2
 
-export interface UnsavedStore extends Pick<StateMachine, 'unsavedBytes' | 'unsavedEvents'> {
+export interface UnsavedStore extends Pick<StateMachine, 'unsavedBytes' | 'unsavedEvents' | 'purges'> {
   readonly tree: Pick<StateMachine['tree'], 'bytes' | 'changedRowBytes' | 'removedBytes'>
 }
 
@@ -50,14 +50,18 @@ export interface DiskBudget {
   readonly reclaimCostBytes: number
 }
 
-/** @param historyBytes The size of the history's window. */
-export function estimateUnsaved(store: UnsavedStore, historyBytes: number): UnsavedSizes {
+/**
+ * @param historyBytes The size of the history's window.
+ * @param savedEventBytes The files that hold past events. After a purge, the checkpoint copies these too.
+ */
+export function estimateUnsaved(store: UnsavedStore, historyBytes: number, savedEventBytes: number): UnsavedSizes {
   const { bytes, changedRowBytes, removedBytes } = store.tree
   const eventBytes = store.unsavedEvents().reduce((sum, event) => sum + rowBytes(event), 0)
+  const copiedBytes = store.purges.length > 0 ? savedEventBytes : 0
   return {
     // A key that changed many times is written once.
     rowBytes: Math.min(changedRowBytes, bytes + removedBytes),
-    eventBytes: Math.min(eventBytes, historyBytes * HISTORY_FACTOR),
+    eventBytes: Math.min(eventBytes + copiedBytes, historyBytes * HISTORY_FACTOR),
   }
 }
 

@@ -3,7 +3,7 @@
  * root.
  */
 import { createHash } from 'node:crypto'
-import { rm } from 'node:fs/promises'
+import { readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { getuid } from 'node:process'
 import { expect, onTestFinished, test } from 'vitest'
@@ -204,5 +204,49 @@ test.skipIf(getuid?.() !== 0)(
     await rm(foreignFile)
     const { body } = await eventually('a write', () => put('back').then((answer) => answer.status === 200 && answer))
     expect(body.prevNode.value).toBe('sent on')
+  },
+)
+
+test.skipIf(getuid?.() !== 0).for(['before', 'after'])(
+  'a secret that is purged %s the deletes that free a full disk is erased, and writes resume',
+  async (when) => {
+    const { cluster, members, start } = await startOnSmallDisks(1)
+    const [member] = members
+    const { url, spec } = member
+    const secret = valueFor('/secret', 1, 32)
+    await cluster.client.put(url, '/password', { value: secret })
+    await cluster.client.put(url, '/password', { value: 'harmless' })
+    for (let at = 0; at < 14; at++)
+      await cluster.client.put(url, `/spare/${at}`, { value: valueFor('/spare', at, 600_000) })
+    await member.terminate()
+    fillDisk(join(spec.dataDir, '.foreign'), 4)
+    await start()
+    await member.child.untilOutput(/MUSTER_NO_SPACE/)
+
+    const purge = async () => {
+      const answer = await fetch(`${url}/muster/v1/purge`, { method: 'POST', body: '{"key":"/password"}' })
+      expect(await answer.text()).toContain('"exists":true')
+    }
+    if (when === 'before') {
+      await purge()
+      await member.child.untilOutput(/no room for a second copy/)
+      expect(await member.terminate()).toMatchObject({ code: 0 })
+      await start()
+      await member.child.untilOutput(/no room for a second copy/)
+      expect(member.output).not.toContain('rewritten without the purged values')
+    }
+    for (let at = 0; at < 14; at++) expect((await cluster.client.delete(url, `/spare/${at}`)).status).toBe(200)
+    if (when === 'after') await purge()
+    await eventually(
+      'an overwrite',
+      async () => (await cluster.client.put(url, '/password', { value: 'later' })).status === 200,
+    )
+    await member.child.untilOutput(/rewritten without the purged values/)
+    await eventually('the secret to be gone', async () => {
+      const entries = await readdir(spec.dataDir, { recursive: true, withFileTypes: true })
+      const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
+      for (const file of files) expect((await readFile(file)).includes(secret), file).toBe(false)
+      return true
+    })
   },
 )

@@ -160,12 +160,23 @@ describe('checkpoints when disk space is low', () => {
     expect(take()).toMatchObject({ stateMeta: { appliedIndex: 1 } })
   })
 
-  test('an overdue checkpoint is deferred too, but a repair is not', () => {
-    const { checkpoints, take, turn } = make({}, () => 'none')
-    expect(turn(100)).toBeUndefined()
-    checkpoints.request(() => {}, true)
-    expect(take()).toMatchObject({ isFull: true })
+  test('an overdue checkpoint is deferred too', () => {
+    expect(make({}, () => 'none').turn(100)).toBeUndefined()
   })
+
+  test.each(['enough', 'rewrite', 'keysOnly'] as const)(
+    'a repair and its caller wait until the capacity is %s',
+    (later) => {
+      let room: CheckpointCapacity = 'none'
+      const { checkpoints, take, turn } = make({}, () => room)
+      const done = vi.fn()
+      checkpoints.request(done, true)
+      expect([turn(3), done.mock.calls.length]).toEqual([undefined, 0])
+      room = later
+      take().onFinished(true)
+      expect([done.mock.calls.length, checkpoints.fullCheckpoint?.index]).toEqual([1, 3])
+    },
+  )
 
   test('a rewrite is a full checkpoint that keeps the log, unlike a repair', () => {
     const { checkpoints, turn } = make({}, () => 'rewrite')

@@ -49,7 +49,7 @@ function watchOver(disk: FakeDisk) {
     ...{ disk, measureDiskSpace: disk.room, log: SILENT, quotaBytes: 0, eventHistoryBytes: 64 * MIB },
     replica: {
       alarms,
-      store: { tree: disk, unsavedBytes: 0, unsavedEvents: () => [] },
+      store: { tree: disk, unsavedBytes: 0, unsavedEvents: () => [], purges: [] },
       requestCheckpoint: (done) => {
         disk.checkpoints += 1
         done()
@@ -135,6 +135,7 @@ function watchSmallDisk() {
   rig.store.captureCheckpoint().markSaved()
   const disk = {
     freeMib: 40,
+    lacksSpace: false,
     writtenBytes: 0,
     sizes: async () => ({ fileBytes: 18 * MIB, checkpointBytes: 10 * MIB }),
     compact: async () => false,
@@ -195,4 +196,27 @@ test('writes to the saved tables only if a merge that copies the deleted keys fi
   for (let at = 0; at < 9; at++) rig.do(command.remove(`/${at}`))
   expect(await stateAt(10.5)).toBe('deletes rewrite')
   expect(await stateAt(17.5)).toBe('deletes enough')
+})
+
+test('after a purge, a checkpoint waits until a copy of the history fits too', async () => {
+  const { rig, watch, stateAt } = watchSmallDisk()
+  expect(await stateAt(13)).toBe('small enough')
+  rig.do({ kind: 'purge', key: '/0' })
+  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot], 'not measured yet').toEqual(['none', false])
+  expect(await stateAt(13)).toBe('deletes none')
+  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot]).toEqual(['none', true])
+  await stateAt(19)
+  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot]).toEqual(['enough', false])
+})
+
+test('a member that stops attempts a repair that does not seem to fit, unless it only erases a purge', async () => {
+  const { rig, watch, stateAt } = watchSmallDisk()
+  const stopping = new AbortController()
+  watch.start(stopping.signal)
+  await stateAt(3)
+  expect(watch.checkpointCapacity(true)).toBe('none')
+  stopping.abort()
+  expect([watch.checkpointCapacity(true), watch.checkpointCapacity(false)]).toEqual(['enough', 'none'])
+  rig.do({ kind: 'purge', key: '/0' })
+  expect(watch.checkpointCapacity(true)).toBe('none')
 })

@@ -69,7 +69,7 @@ test('the checkpoint size estimate counts the whole value for a refresh, but onl
   for (const key of ['/a', '/b']) rig.do(command.set(key, 'x'.repeat(MIB)))
   rig.store.captureCheckpoint().markSaved()
   const estimateMib = () => {
-    const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB)
+    const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB, 0)
     return [rowBytes, eventBytes, rig.store.tree.removedBytes].map((bytes) => Math.round(bytes / MIB))
   }
   rig.do(command.remove('/a'))
@@ -84,5 +84,5 @@ test('many deletes in one directory add little more than their paths to the chec
   for (const key of keys) rig.do(command.set(key))
   rig.store.captureCheckpoint().markSaved()
   for (const key of keys) rig.do(command.remove(key))
-  expect(estimateUnsaved(rig.store, MIB).rowBytes).toBeLessThan(20 * keys.length)
+  expect(estimateUnsaved(rig.store, MIB, 0).rowBytes).toBeLessThan(20 * keys.length)
 })
