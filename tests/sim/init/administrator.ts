@@ -161,6 +161,19 @@ function checkThatRepeatingLeadsOn(copy) {
   }
 }
 
+/** A member that missed `--replace-ca now` still has certificates of CAs that a member with a later generation has retired. */
+function hasRetiredCertificate(world, { generation, files }) {
+  const isRetiredIn = (later) =>
+    !isSigned(files[FolderFile.serverPair], later[FolderFile.ca]) ||
+    !isSigned(files[FolderFile.peerPair], later[FolderFile.peerCa])
+  return Object.values(world.machines).some(
+    (other) =>
+      serves(world, other) &&
+      other.accepted.generation?.number > generation?.number &&
+      isRetiredIn(other.accepted.files),
+  )
+}
+
 /** A run that ends well says to copy the folders. So every member that it has asked must accept them, and lose no revocation by them. */
 function checkThatCopyingLeadsOn(world, copy, { answers }, lacksKeys, isForced) {
   for (const { name, contents } of answers) {
@@ -168,7 +181,8 @@ function checkThatCopyingLeadsOn(world, copy, { answers }, lacksKeys, isForced) 
     if (!recordIn(copy).seats.some((seat) => seat.name === name)) continue
     const { offered, refusal } = examine({ ...accepted.files, ...folderIn(copy, name) }, accepted)
     // Without the CAs' keys, a folder brings no certificate to a member that has other CAs. The next step says so.
-    if (refusal?.isForeign || (lacksKeys && (isForced || contents === undefined))) continue
+    const hasOtherCas = isForced || contents === undefined || hasRetiredCertificate(world, accepted)
+    if (refusal?.isForeign || (lacksKeys && hasOtherCas)) continue
     assert(refusal === undefined, `init went on, but ${name} refuses its folder: ${refusal?.reason}`)
     for (const [removed, time] of Object.entries(revokedIn(contents?.files ?? {})))
       assert(revokedIn(offered.files)[removed] >= time, `init forgets that ${name} has revoked ${removed}`)
