@@ -3,12 +3,13 @@
  * root.
  */
 import { createHash } from 'node:crypto'
-import { readdir, readFile, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { getuid } from 'node:process'
 import { expect, onTestFinished, test } from 'vitest'
 import { planThree } from '../../support/comebacks.ts'
 import { eventually } from '../../support/eventually.ts'
+import { filesWith } from '../../support/files-with.ts'
 import type { MemberProcess } from '../../support/member-process.ts'
 import { patientClientOf } from '../../support/odd-server.ts'
 import { SEED, sized } from '../../support/search.ts'
@@ -219,6 +220,7 @@ test.skipIf(getuid?.() !== 0).for(['before', 'after'])(
     for (let at = 0; at < 14; at++)
       await cluster.client.put(url, `/spare/${at}`, { value: valueFor('/spare', at, 600_000) })
     await member.terminate()
+    expect(filesWith(secret, member)).not.toEqual([])
     fillDisk(join(spec.dataDir, '.foreign'), 4)
     await start()
     await member.child.untilOutput(/MUSTER_NO_SPACE/)
@@ -242,11 +244,6 @@ test.skipIf(getuid?.() !== 0).for(['before', 'after'])(
       async () => (await cluster.client.put(url, '/password', { value: 'later' })).status === 200,
     )
     await member.child.untilOutput(/rewritten without the purged values/)
-    await eventually('the secret to be gone', async () => {
-      const entries = await readdir(spec.dataDir, { recursive: true, withFileTypes: true })
-      const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name))
-      for (const file of files) expect((await readFile(file)).includes(secret), file).toBe(false)
-      return true
-    })
+    await eventually('the secret to be gone', () => filesWith(secret, member).length === 0)
   },
 )

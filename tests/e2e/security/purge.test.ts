@@ -4,24 +4,16 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
 import { readSnapshot } from '../../../src/disk/backup/format.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import { filesWith } from '../../support/files-with.ts'
 
 /** Random, so that no compression hides it from a search. */
 const newSecret = () => randomBytes(24).toString('base64url')
-
-function filesWith(secret, { spec: { dataDir } }) {
-  const files = readdirSync(dataDir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
-  return files
-    .map(({ parentPath, name }) => join(parentPath, name))
-    .filter((file) => readFileSync(file).includes(secret))
-}
 
 async function restart(cluster) {
   await Promise.all(cluster.running.map((member) => member.terminate()))
