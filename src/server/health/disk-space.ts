@@ -210,7 +210,7 @@ export class DiskSpaceMonitor {
     const hasPurges = this.#parts.replica.store.purges.length > 0
     // Memory may hold the only intact copy, so a member that stops makes a last attempt. A purge is still in the log at the next start.
     if (isRepair && !hasPurges && this.#stopping?.aborted) return 'enough'
-    // Wait for a measurement that counts the purge, or the changes that a start has replayed because a full disk kept them out of a checkpoint.
+    // The changes that a start has replayed may not fit, nor may the copy after a purge. Only the next measurement tells.
     if (!this.#hasPolled || (hasPurges && this.#shortage?.hasPurges === false)) return 'none'
     const capacity = this.#measuredCapacity()
     this.#isRepairDeferred = isRepair && capacity === 'none'
