@@ -13,7 +13,7 @@ import { COMMIT_DELAY_MS } from './leader/commit-announcer.ts'
 import type { EventLoop } from './ports.ts'
 import type { Replica } from './replica.ts'
 import { readPastEvents } from './requests/past-events.ts'
-import type { PendingCheckpoint } from './saving/checkpoints.ts'
+import type { PendingCheckpoint, RepairReason } from './saving/checkpoints.ts'
 import {
   type OpenedSnapshot,
   openStateView,
@@ -118,14 +118,13 @@ export class Driver {
   }
 
   /**
-   * Rewrites the state from memory, and drops the log that it covers. Use it when the checkpoint or the log is damaged. It waits for disk
-   * space.
+   * Rewrites the state from memory, and drops the log that it covers. It waits for disk space.
    *
    * @returns false if the loop has stopped or failed, so that the rewrite may be incomplete.
    */
-  async repair(): Promise<boolean> {
+  async repair(reason: RepairReason = 'damage'): Promise<boolean> {
     this.#options.disk.rotateLog()
-    await this.#requestAndWait((replica, done) => replica.requestCheckpoint(done, true))
+    await this.#requestAndWait((replica, done) => replica.requestCheckpoint(done, reason))
     await this.#requestAndWait((replica, done) => replica.requestFlush(done))
     return !this.#failed && !this.#stopping
   }

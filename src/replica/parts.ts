@@ -10,7 +10,7 @@ import type { AgreedLevel } from './leader/level-raiser.ts'
 import type { BindingTableData } from './membership/binding-table.ts'
 import type { Clock, Transport } from './ports.ts'
 import type { LargeWriteLimits } from './requests/large-proposals.ts'
-import type { CheckpointBounds, CheckpointCapacity } from './saving/checkpoints.ts'
+import type { CheckpointBounds, CheckpointCapacity, RepairReason } from './saving/checkpoints.ts'
 import type { LogBounds } from './saving/log-retention.ts'
 
 export interface ReplicaSettings {
@@ -54,7 +54,7 @@ export interface ReplicaParts {
   /** Whether this member's disk is too full to retain extra log for a slow follower. Defaults to false. */
   readonly isDiskSpaceLow?: () => boolean
   /** How much of a checkpoint fits on this member's disk. By default all of it. */
-  readonly checkpointCapacity?: (isRepair: boolean) => CheckpointCapacity
+  readonly checkpointCapacity?: (repair?: RepairReason) => CheckpointCapacity
   /** Returns the highest feature level that a member agrees to. If absent, this member never raises the cluster's feature level. */
   readonly agreedLevel?: AgreedLevel
   /** Called once, during an iteration, when this member has applied its own removal. */

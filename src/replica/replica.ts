@@ -35,7 +35,7 @@ import type { Clock, PeerEvents, RequestFailure } from './ports.ts'
 import { Proposer } from './requests/proposer.ts'
 import { Requests } from './requests/requests.ts'
 import { type ReplicaWriteResult, RequestWaiters } from './requests/waiters.ts'
-import { Checkpoints } from './saving/checkpoints.ts'
+import { Checkpoints, type RepairReason } from './saving/checkpoints.ts'
 import { Flusher } from './saving/flusher.ts'
 import { StoreIndexSteps } from './saving/index-steps.ts'
 import { LogRetention } from './saving/log-retention.ts'
@@ -291,9 +291,9 @@ export class Replica implements PeerEvents {
     this.#wakeUp()
   }
 
-  /** Calls `done` when a checkpoint holds everything applied so far. @param isFull Rewrites all data, and drops the log before it. */
-  requestCheckpoint(done: () => void, isFull = false): void {
-    this.#checkpoints.request(done, isFull)
+  /** Calls `done` when a checkpoint holds everything applied so far. @param repair Rewrites all data, and drops the log before it. */
+  requestCheckpoint(done: () => void, repair?: RepairReason): void {
+    this.#checkpoints.request(done, repair)
     this.#wakeUp()
   }
 
@@ -374,7 +374,7 @@ export class Replica implements PeerEvents {
     // Majorities now depend on the change, and a removed member may never return, so the commit must survive a crash.
     if (hasChange || this.members.bindings.isUnsaved) this.#flusher.request(() => {})
     // Startup reads the checkpoint to learn whether this member was removed, and which peers to dial first.
-    this.#checkpoints.request(() => {}, false)
+    this.#checkpoints.request(() => {})
   }
 
   /** Installs the staged snapshot that the core accepted. Returns its generation, which this iteration's write activates. */

@@ -115,7 +115,7 @@ const DISK: readonly Bug[] = [
   {
     name: 'a checkpoint that failed is followed by one that has only the later changes',
     file: CHECKPOINTS,
-    find: '      this.#needsFull = true\n',
+    find: "      this.#dueRepair = 'damage'\n",
     put: '',
     risks: 'data',
     test: 'tests/replica/saving/checkpoints.test.ts',
@@ -130,7 +130,7 @@ const DISK: readonly Bug[] = [
   {
     name: 'a change of the members that counts already may be forgotten in a crash',
     file: REPLICA,
-    find: '    if (hasChange || this.members.bindings.isUnsaved) this.#flusher.request(() => {})\n    // Startup reads the checkpoint to learn whether this member was removed, and which peers to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
+    find: '    if (hasChange || this.members.bindings.isUnsaved) this.#flusher.request(() => {})\n    // Startup reads the checkpoint to learn whether this member was removed, and which peers to dial first.\n    this.#checkpoints.request(() => {})\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/replica/membership/members.test.ts',

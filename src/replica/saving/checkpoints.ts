@@ -28,6 +28,9 @@ const OVERDUE_FACTOR = 4
  */
 export type CheckpointCapacity = 'enough' | 'rewrite' | 'keysOnly' | 'none'
 
+/** Why the data are rewritten. After `damage`, memory may hold the only intact copy. After a `purge`, the files are intact. */
+export type RepairReason = 'damage' | 'purge'
+
 const NO_HISTORY: Checkpoint['retentionBounds'] = { eventsMax: 0, bytesMax: 0 }
 
 export interface PendingCheckpoint extends Checkpoint {
@@ -37,14 +40,14 @@ export interface PendingCheckpoint extends Checkpoint {
 
 export class Checkpoints {
   readonly #bounds: CheckpointBounds
-  readonly #capacity: (isRepair: boolean) => CheckpointCapacity
+  readonly #capacity: (repair?: RepairReason) => CheckpointCapacity
   #entries = 0
   #bytes = 0
   #inProgress = 0
   #waiting: (() => void)[] = []
   /** Those who wait for a repair. Unlike the others, they keep waiting while it is deferred. */
   #waitingForFull: (() => void)[] = []
-  #needsFull = false
+  #dueRepair: RepairReason | undefined
   /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
   #savedIndex: Index
@@ -57,7 +60,7 @@ export class Checkpoints {
   constructor(
     bounds: CheckpointBounds,
     logStartIndex: Index,
-    capacity: (isRepair: boolean) => CheckpointCapacity = () => 'enough',
+    capacity: (repair?: RepairReason) => CheckpointCapacity = () => 'enough',
   ) {
     this.#capacity = capacity
     this.#bounds = bounds
@@ -75,13 +78,13 @@ export class Checkpoints {
   }
 
   /**
-   * Calls `done` when a checkpoint holds everything applied so far. Unless `isFull`, it is also called when the checkpoint is deferred, since
-   * a member must be able to stop on a full disk.
+   * Calls `done` when a checkpoint holds everything applied so far. Except for a repair, it is also called when the checkpoint is deferred,
+   * since a member must be able to stop on a full disk.
    */
-  request(done: () => void, isFull: boolean): void {
-    if (isFull) this.#waitingForFull.push(done)
+  request(done: () => void, repair?: RepairReason): void {
+    if (repair !== undefined) this.#waitingForFull.push(done)
     else this.#waiting.push(done)
-    this.#needsFull ||= isFull
+    if (this.#dueRepair !== 'damage') this.#dueRepair = repair ?? this.#dueRepair
   }
 
   countApplied(applied: readonly Entry[]): void {
@@ -99,13 +102,13 @@ export class Checkpoints {
   /** Called once per iteration. Captures a checkpoint if one is due. */
   captureIfDue(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
     const dueRatio = this.#dueRatio(store.unsavedBytes)
-    const isWanted = dueRatio >= 1 || this.#needsFull || this.#isDeferred || this.#waiting.length > 0
+    const isRepair = this.#dueRepair !== undefined
+    const isWanted = dueRatio >= 1 || isRepair || this.#isDeferred || this.#waiting.length > 0
     if (!isWanted || (!this.isOverdue(store) && (this.#inProgress > 0 || store.isSweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
-    const isRepair = this.#needsFull
     const hasWork = dueRatio > 0 || isRepair
-    const capacity = hasWork ? this.#capacity(isRepair) : 'enough'
+    const capacity = hasWork ? this.#capacity(this.#dueRepair) : 'enough'
     this.#isDeferred = capacity === 'none'
     if (this.#isDeferred || !hasWork) {
       for (const done of waiting) done()
@@ -116,7 +119,7 @@ export class Checkpoints {
     const freesSpace = capacity !== 'enough'
     const data = store.captureCheckpoint(isRepair || freesSpace)
     const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
-    this.#needsFull = false
+    this.#dueRepair = undefined
     this.#entries = 0
     this.#bytes = 0
     this.#inProgress += 1
@@ -151,7 +154,7 @@ export class Checkpoints {
     this.#inProgress -= 1
     markSaved()
     if (!isSaved) {
-      this.#needsFull = true
+      this.#dueRepair = 'damage'
       this.#waiting.push(...waiting)
       this.#waitingForFull.push(...waitingForFull)
       return

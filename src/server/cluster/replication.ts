@@ -102,7 +102,7 @@ export function buildReplication(
     agreedLevel,
     hasSpace: () => lazyParts.health().vitals.hasSpace(),
     isDiskSpaceLow: () => lazyParts.health().diskSpace.isBelowReserve,
-    checkpointCapacity: (isRepair) => lazyParts.health().diskSpace.checkpointCapacity(isRepair),
+    checkpointCapacity: (repair) => lazyParts.health().diskSpace.checkpointCapacity(repair),
     onRemoved: () => lazyParts.removal().onRemoved(),
     onRolledBack: (member) =>
       replica.requestFlush(() => {

@@ -15,7 +15,7 @@ import { runEvery } from '../../platform/every.ts'
 import type { Log } from '../../platform/logger.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { CheckpointCapacity } from '../../replica/saving/checkpoints.ts'
+import type { CheckpointCapacity, RepairReason } from '../../replica/saving/checkpoints.ts'
 import {
   type DiskMeasurement,
   diskLimitOf,
@@ -99,6 +99,9 @@ const ALLOWANCE_MESSAGES = {
 const NO_SPACE_FOR_COPY =
   'this member cannot catch up or repair its data, because its disk has no room for a second copy of the keys'
 
+const NO_SPACE_AFTER_DAMAGE =
+  'this member cannot repair its data, so run muster snapshot save --local before you stop it. Its disk has no room for a second copy of the keys'
+
 const HISTORY_DISCARDED =
   'past events are discarded, because the disk has no room to save them: keys are not affected. Give this member more room to keep its history'
 
@@ -125,7 +128,7 @@ export class DiskSpaceMonitor {
   #space: SpaceStatus = { stage: 'ample', limitedBy: 'disk', leftBytes: 0 }
   #measured: DiskMeasurement | undefined
   #hasPolled = false
-  #isRepairDeferred = false
+  #deferredRepair: RepairReason | undefined
   #shortage: DiskShortage | undefined
   #allowance: WriteAllowance = 'all'
   /** The size of the writes that were admitted since the last measurement began. */
@@ -159,7 +162,7 @@ export class DiskSpaceMonitor {
 
   /** A snapshot or a repair did not fit on the disk. */
   get lacksSpaceForSnapshot(): boolean {
-    return this.#isRepairDeferred || this.#parts.disk.lacksSpace
+    return this.#deferredRepair !== undefined || this.#parts.disk.lacksSpace
   }
 
   /** Less than the reserve is free. */
@@ -206,14 +209,14 @@ export class DiskSpaceMonitor {
   }
 
   /** Called just before a checkpoint is taken. */
-  checkpointCapacity(isRepair = false): CheckpointCapacity {
+  checkpointCapacity(repair?: RepairReason): CheckpointCapacity {
     const hasPurges = this.#parts.replica.store.purges.length > 0
     // Memory may hold the only intact copy, so a member that stops makes a last attempt. A purge is still in the log at the next start.
-    if (isRepair && !hasPurges && this.#stopping?.aborted) return 'enough'
+    if (repair === 'damage' && this.#stopping?.aborted) return 'enough'
     // The changes that a start has replayed may not fit, nor may the copy after a purge. Only the next measurement tells.
     if (!this.#hasPolled || (hasPurges && this.#shortage?.hasPurges === false)) return 'none'
     const capacity = this.#measuredCapacity()
-    this.#isRepairDeferred = isRepair && capacity === 'none'
+    this.#deferredRepair = capacity === 'none' ? repair : undefined
     return capacity
   }
 
@@ -317,7 +320,8 @@ export class DiskSpaceMonitor {
   #updateAlarm({ stage, limitedBy }: SpaceStatus): void {
     const { alarms } = this.#parts.replica
     const warn = (why: string): void => alarms.warn('MUSTER_LOW_SPACE', `${why}: delete keys, or give it more room`)
-    if (this.lacksSpaceForSnapshot) warn(NO_SPACE_FOR_COPY)
+    if (this.#deferredRepair === 'damage') warn(NO_SPACE_AFTER_DAMAGE)
+    else if (this.lacksSpaceForSnapshot) warn(NO_SPACE_FOR_COPY)
     else if (this.#allowance !== 'all') warn(ALLOWANCE_MESSAGES[this.#allowance])
     else if (stage === 'low' || stage === 'full') warn(STAGE_MESSAGES[limitedBy][stage])
     else alarms.clear('MUSTER_LOW_SPACE')

@@ -51,7 +51,7 @@ export class PurgeEraser {
   async #rewrite(): Promise<void> {
     this.#awaitedIndex = undefined
     this.#isRewriting = true
-    const isRewritten = await this.#parts.driver.repair()
+    const isRewritten = await this.#parts.driver.repair('purge')
     this.#isRewriting = false
     if (isRewritten) this.#parts.log.info({}, 'the data were rewritten without the purged values')
   }

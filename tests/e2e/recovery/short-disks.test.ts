@@ -3,7 +3,7 @@
  * root.
  */
 import { createHash } from 'node:crypto'
-import { rm } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { getuid } from 'node:process'
 import { expect, onTestFinished, test } from 'vitest'
@@ -208,27 +208,33 @@ test.skipIf(getuid?.() !== 0)(
   },
 )
 
+/** Starts a member whose disk has no room for a checkpoint. Its files hold an old value of `/password`. */
+async function startWithSecretOnFullDisk() {
+  const { cluster, members, start } = await startOnSmallDisks(1)
+  const [member] = members
+  const { url, spec } = member
+  const secret = valueFor('/secret', 1, 32)
+  await cluster.client.put(url, '/password', { value: secret })
+  await cluster.client.put(url, '/password', { value: 'harmless' })
+  for (let at = 0; at < 14; at++)
+    await cluster.client.put(url, `/spare/${at}`, { value: valueFor('/spare', at, 600_000) })
+  await member.terminate()
+  expect(filesWith(secret, member)).not.toEqual([])
+  fillDisk(join(spec.dataDir, '.foreign'), 4)
+  await start()
+  await member.child.untilOutput(/MUSTER_NO_SPACE/)
+  const purge = async () => {
+    const answer = await fetch(`${url}/muster/v1/purge`, { method: 'POST', body: '{"key":"/password"}' })
+    expect(await answer.text()).toContain('"exists":true')
+  }
+  return { cluster, member, start, secret, purge }
+}
+
 test.skipIf(getuid?.() !== 0).for(['before', 'after'])(
   'a secret that is purged %s the deletes that free a full disk is erased, and writes resume',
   async (when) => {
-    const { cluster, members, start } = await startOnSmallDisks(1)
-    const [member] = members
-    const { url, spec } = member
-    const secret = valueFor('/secret', 1, 32)
-    await cluster.client.put(url, '/password', { value: secret })
-    await cluster.client.put(url, '/password', { value: 'harmless' })
-    for (let at = 0; at < 14; at++)
-      await cluster.client.put(url, `/spare/${at}`, { value: valueFor('/spare', at, 600_000) })
-    await member.terminate()
-    expect(filesWith(secret, member)).not.toEqual([])
-    fillDisk(join(spec.dataDir, '.foreign'), 4)
-    await start()
-    await member.child.untilOutput(/MUSTER_NO_SPACE/)
-
-    const purge = async () => {
-      const answer = await fetch(`${url}/muster/v1/purge`, { method: 'POST', body: '{"key":"/password"}' })
-      expect(await answer.text()).toContain('"exists":true')
-    }
+    const { cluster, member, start, secret, purge } = await startWithSecretOnFullDisk()
+    const { url } = member
     if (when === 'before') {
       await purge()
       await member.child.untilOutput(/no room for a second copy/)
@@ -244,6 +250,26 @@ test.skipIf(getuid?.() !== 0).for(['before', 'after'])(
       async () => (await cluster.client.put(url, '/password', { value: 'later' })).status === 200,
     )
     await member.child.untilOutput(/rewritten without the purged values/)
+    await eventually('the secret to be gone', () => filesWith(secret, member).length === 0)
+  },
+)
+
+test.skipIf(getuid?.() !== 0)(
+  'a member saves its keys as it stops, if its files are deleted while a purge waits for room',
+  async () => {
+    const { cluster, member, start, secret, purge } = await startWithSecretOnFullDisk()
+    const { dataDir } = member.spec
+    await purge()
+    await member.child.untilOutput(/no room for a second copy/)
+    // Frozen, so that it cannot measure the freed space before it stops.
+    member.child.kill('SIGSTOP')
+    for (const name of await readdir(dataDir)) await rm(join(dataDir, name), { recursive: true })
+    const stopped = member.terminate()
+    member.child.kill('SIGCONT')
+    expect(await stopped).toMatchObject({ code: 0 })
+    await start()
+    const { body } = await cluster.client.get(member.url, '/spare/13')
+    expect(body.node?.value === valueFor('/spare', 13, 600_000)).toBe(true)
     await eventually('the secret to be gone', () => filesWith(secret, member).length === 0)
   },
 )

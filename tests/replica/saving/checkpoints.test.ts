@@ -111,9 +111,9 @@ describe('a checkpoint request', () => {
   test('completes immediately if nothing is unsaved, unless a full checkpoint is requested', () => {
     const { checkpoints, take } = make()
     const done = vi.fn()
-    checkpoints.request(done, false)
+    checkpoints.request(done)
     expect([take(), done.mock.calls.length]).toEqual([undefined, 1])
-    checkpoints.request(done, true)
+    checkpoints.request(done, 'damage')
     expect([take()?.isFull, done.mock.calls.length]).toEqual([true, 1])
   })
 
@@ -121,7 +121,7 @@ describe('a checkpoint request', () => {
     const { checkpoints, take, turn } = make()
     const done = vi.fn()
     const first = turn(10)
-    checkpoints.request(done, false)
+    checkpoints.request(done)
     expect(turn(count)).toBeUndefined()
     first?.onFinished(true)
     expect(done).not.toHaveBeenCalled()
@@ -132,7 +132,7 @@ describe('a checkpoint request', () => {
   test('waits for a full checkpoint if the saved state turns out to be damaged', () => {
     const { checkpoints, take, turn } = make()
     const done = vi.fn()
-    checkpoints.request(done, false)
+    checkpoints.request(done)
     turn(3)?.onFinished(false)
     expect([done.mock.calls.length, checkpoints.savedIndex]).toEqual([0, 0])
     const whole = take()
@@ -152,7 +152,7 @@ describe('checkpoints when disk space is low', () => {
     let room: CheckpointCapacity = 'none'
     const { checkpoints, take, turn } = make({}, () => room)
     const done = vi.fn()
-    checkpoints.request(done, false)
+    checkpoints.request(done)
     expect(turn(1)).toBeUndefined()
     expect(done).toHaveBeenCalledOnce()
     expect(checkpoints.savedIndex).toBe(0)
@@ -170,13 +170,24 @@ describe('checkpoints when disk space is low', () => {
       let room: CheckpointCapacity = 'none'
       const { checkpoints, take, turn } = make({}, () => room)
       const done = vi.fn()
-      checkpoints.request(done, true)
+      checkpoints.request(done, 'damage')
       expect([turn(3), done.mock.calls.length]).toEqual([undefined, 0])
       room = later
       take().onFinished(true)
       expect([done.mock.calls.length, checkpoints.fullCheckpoint?.index]).toEqual([1, 3])
     },
   )
+
+  test.each([
+    ['damage', 'purge'],
+    ['purge', 'damage'],
+  ] as const)('a repair after %s and %s counts as one after damage', (...reasons) => {
+    const capacity = vi.fn(() => 'none' as const)
+    const { checkpoints, take } = make({}, capacity)
+    for (const reason of [...reasons, undefined]) checkpoints.request(() => {}, reason)
+    take()
+    expect(capacity.mock.calls).toEqual([['damage']])
+  })
 
   test('a rewrite is a full checkpoint that keeps the log, unlike a repair', () => {
     const { checkpoints, turn } = make({}, () => 'rewrite')

@@ -140,10 +140,11 @@ function watchSmallDisk() {
     sizes: async () => ({ fileBytes: 18 * MIB, checkpointBytes: 10 * MIB }),
     compact: async () => false,
   }
+  const alarms = new Alarms(SILENT)
   const watch = new DiskSpaceMonitor({
     disk,
     measureDiskSpace: async () => ({ freeBytes: disk.freeMib * MIB, totalBytes: 64 * MIB }),
-    replica: { alarms: new Alarms(SILENT), store: rig.store, requestCheckpoint: (done) => done() },
+    replica: { alarms, store: rig.store, requestCheckpoint: (done) => done() },
     log: SILENT,
     quotaBytes: 0,
     eventHistoryBytes: 64 * MIB,
@@ -159,7 +160,7 @@ function watchSmallDisk() {
     })
     return `${watch.allowance} ${watch.checkpointCapacity()}`
   }
-  return { rig, watch, stateAt }
+  return { rig, alarms, watch, stateAt }
 }
 
 test('writes stop when another program fills the disk, and checkpoints stop when no compaction fits', async () => {
@@ -202,11 +203,11 @@ test('after a purge, a checkpoint waits until a copy of the history fits too', a
   const { rig, watch, stateAt } = watchSmallDisk()
   expect(await stateAt(13)).toBe('small enough')
   rig.do({ kind: 'purge', key: '/0' })
-  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot], 'not measured yet').toEqual(['none', false])
+  expect([watch.checkpointCapacity('purge'), watch.lacksSpaceForSnapshot], 'not measured yet').toEqual(['none', false])
   expect(await stateAt(13)).toBe('deletes none')
-  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot]).toEqual(['none', true])
+  expect([watch.checkpointCapacity('purge'), watch.lacksSpaceForSnapshot]).toEqual(['none', true])
   await stateAt(19)
-  expect([watch.checkpointCapacity(true), watch.lacksSpaceForSnapshot]).toEqual(['enough', false])
+  expect([watch.checkpointCapacity('purge'), watch.lacksSpaceForSnapshot]).toEqual(['enough', false])
 })
 
 test('a member that stops attempts a repair that does not seem to fit, unless it only erases a purge', async () => {
@@ -214,9 +215,21 @@ test('a member that stops attempts a repair that does not seem to fit, unless it
   const stopping = new AbortController()
   watch.start(stopping.signal)
   await stateAt(3)
-  expect(watch.checkpointCapacity(true)).toBe('none')
+  expect(watch.checkpointCapacity('damage')).toBe('none')
   stopping.abort()
-  expect([watch.checkpointCapacity(true), watch.checkpointCapacity(false)]).toEqual(['enough', 'none'])
+  expect([watch.checkpointCapacity('damage'), watch.checkpointCapacity()]).toEqual(['enough', 'none'])
   rig.do({ kind: 'purge', key: '/0' })
-  expect(watch.checkpointCapacity(true)).toBe('none')
+  expect([watch.checkpointCapacity('damage'), watch.checkpointCapacity('purge')]).toEqual(['enough', 'none'])
+})
+
+test.each([
+  ['damage', true],
+  ['purge', false],
+] as const)('while a repair after %s waits for room, the warning advises a snapshot: %s', async (reason, advises) => {
+  const { alarms, watch, stateAt } = watchSmallDisk()
+  await stateAt(3)
+  watch.checkpointCapacity(reason)
+  await watch.poll()
+  const [{ text }] = alarms.list()
+  expect([text.includes('no room for a second copy'), text.includes('snapshot save')]).toEqual([true, advises])
 })
