@@ -28,6 +28,8 @@ const BUGS: readonly Bug[] = [
     find: "if (!isSameIncarnation(ours, theirs)) return 'founding'",
     put: 'if (theirs.founding !== ours.founding) return undefined',
     risks: 'data',
+    // The simulator needs thousands of seeds, and may not find it at all.
+    test: 'tests/replica/membership/binding-table.test.ts',
   },
   {
     name: 'a member that an operator removed adds itself back',
