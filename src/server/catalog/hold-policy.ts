@@ -48,8 +48,14 @@ export function instancesToHold(
   // Hold a previously held instance again. Otherwise each renewal that gets through during an outage would cost the service an instance.
   // New ids do not qualify, since a crash loop would accumulate them.
   const isRepeatOutage = ({ lease }: LapsedInstance): boolean => lease.wasHeld && held.length > 0
+  // An instance that was nearly overdue may be the reason for another's hold. It must be held too, even if the other's own TTL has ended.
+  const heldDeadlineMs = held.reduce((latest, { lease }) => Math.max(latest, lease.unheldDeadlineMs), 0)
+  const stoppedWithHeld = ({ lease }: LapsedInstance): boolean =>
+    held.length > 0 && lease.nearlyOverdueAfterMs < heldDeadlineMs
   return overdue.filter(
-    (instance) => (isWidespread || isRepeatOutage(instance)) && instance.address.modifiedIndex > oldestIndex,
+    (instance) =>
+      (isWidespread || stoppedWithHeld(instance) || isRepeatOutage(instance)) &&
+      instance.address.modifiedIndex > oldestIndex,
   )
 }
 

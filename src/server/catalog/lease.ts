@@ -66,8 +66,12 @@ export class Lease {
     this.#wasSeenLastScan = false
   }
 
+  get nearlyOverdueAfterMs(): number {
+    return this.deadlineMs - this.ttlMs + NEARLY_OVERDUE_FRACTION * (this.ttlMs - this.marginMs)
+  }
+
   isNearlyOverdue(clockMs: number): boolean {
-    return this.deadlineMs - clockMs < this.ttlMs - NEARLY_OVERDUE_FRACTION * (this.ttlMs - this.marginMs)
+    return clockMs > this.nearlyOverdueAfterMs
   }
 
   isOverdue(clockMs: number): boolean {
@@ -80,7 +84,9 @@ export class Lease {
       const intervalMs = deadlineMs - this.deadlineMs
       // The interval cannot be measured across a hold or an expiry.
       const isRegular = !this.isHeld && intervalMs > 0 && intervalMs < this.ttlMs
-      this.marginMs = isRegular ? marginOf(this.ttlMs, intervalMs) : Math.min(this.marginMs, marginOf(this.ttlMs, 0))
+      // An agent's interval is known. A longer one means a lost renewal, and must not leave less time to hold the instance.
+      const usualMs = this.isFromAgent ? 0 : intervalMs
+      this.marginMs = isRegular ? marginOf(this.ttlMs, usualMs) : Math.min(this.marginMs, marginOf(this.ttlMs, 0))
     }
     this.deadlineMs = deadlineMs
     this.#wasSeenLastScan = true

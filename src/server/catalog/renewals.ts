@@ -25,7 +25,7 @@ export interface LapsedInstance {
   readonly record: Node | undefined
   /** The path of the key that marks the instance as unconfirmed. */
   readonly markerPath: string
-  readonly lease: Pick<Lease, 'ttlMs' | 'unheldDeadlineMs' | 'wasHeld'>
+  readonly lease: Pick<Lease, 'ttlMs' | 'unheldDeadlineMs' | 'nearlyOverdueAfterMs' | 'wasHeld'>
 }
 
 /** The result of one scan of a service. */

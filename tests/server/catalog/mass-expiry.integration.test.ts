@@ -239,6 +239,39 @@ test('a two-instance service is always held, and a single instance only when the
   expect([listed(), rig.watch.totals.services]).toEqual([names.slice(1), 8])
 })
 
+test('if the instance that stopped first is held, so is the one that stopped last', async () => {
+  const listedByGap = []
+  for (let gapS = 0; gapS < 30; gapS++) {
+    const rig = await fleet(['a', 'b'])
+    rig.renewing = []
+    for (const id of ['a', 'b']) rig.renew(id)
+    for (let left = gapS; left > 0; left--) {
+      await rig.pass(1)
+      if (left % 10 === 1) rig.renew('b')
+    }
+    await rig.pass(40)
+    listedByGap.push(rig.listed().join(''))
+  }
+  expect(listedByGap.join(' '), 'both up to a gap of at least one renewal, then neither').toMatch(/^(ab ){11,} *$/)
+})
+
+test('an agent that missed a renewal just before the outage is held, even if scans are far apart', async () => {
+  for (let phase = 0; phase < 10; phase++) {
+    const rig = await fleet(['a', 'b'])
+    rig.renewing = ['b']
+    await rig.pass(19)
+    rig.renewing = []
+    for (const id of ['a', 'b']) rig.renew(id)
+    await rig.pass(1)
+    const { watch } = rig
+    for (let second = 0; second < 40; second++) {
+      rig.watch = second % 10 === phase ? watch : { scan() {} }
+      await rig.pass(1)
+    }
+    expect(rig.listed(), `phase ${phase}`).toEqual(['a', 'b'])
+  }
+})
+
 test('without --hold-mass-expiry, raises an alarm when many single-instance services expire together', async () => {
   const rig = await fleet(['a'], { holdMs: 0 })
   rig.singles = ['x', 'y', 'z']
