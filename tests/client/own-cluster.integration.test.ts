@@ -89,7 +89,11 @@ describe.for([
     vi.advanceTimersByTime(3_600_000)
     expect(await errorOf(client.set('/a', '1'))).toMatchObject({ definite: true, retriable: true })
     expect(new Set(twin.asked)).toEqual(new Set([CHECK]))
-    expect(warnings).toEqual([expect.stringContaining(`not using ${url}: another cluster answers there`)])
+    expect(warnings).toEqual([
+      expect.stringContaining(
+        `not using ${url}: another cluster answers there. After a restore, give the current members`,
+      ),
+    ])
   })
 
   test('verifies the cluster identity of an endpoint that is passed to its first call', async () => {

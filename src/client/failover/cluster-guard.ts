@@ -178,7 +178,9 @@ export class ClusterGuard {
     if (this.#loggedUrls.has(url)) return
     if (this.#loggedUrls.size >= ENDPOINTS_MAX) this.#loggedUrls.clear()
     this.#loggedUrls.add(url)
-    const advice = this.#client.isGiven(url) ? 'Check the endpoints' : "Check the members' --advertise-client-urls"
+    const advice = this.#client.isGiven(url)
+      ? 'Check the endpoints'
+      : 'After a restore, give the current members as endpoints. Otherwise check their --advertise-client-urls'
     this.#client.warn(
       { url, cluster: describeIdentity(reported) },
       `not using ${url}: another cluster answers there. ${advice}`,

@@ -122,7 +122,7 @@ export class Site {
   }
 
   get proxyFlags() {
-    return [...this.tlsFlags('peer-'), ...this.initialCluster]
+    return [...this.tlsFlags('peer-'), '--discovery-srv', DOMAIN]
   }
 
   get traefikLogin() {
@@ -175,9 +175,12 @@ export class Site {
     })
   }
 
-  /** Tells those who start later where the members are. */
+  /** Gives the current members as endpoints. Agents and the proxy need them at a start and after a restore. */
   publish() {
-    for (const zone of Object.values(this.#zones)) zone[`_etcd-client-ssl._tcp.${DOMAIN}`] = this.members
+    for (const zone of Object.values(this.#zones)) {
+      zone[`_etcd-client-ssl._tcp.${DOMAIN}`] = this.members
+      zone[`_etcd-server-ssl._tcp.${DOMAIN}`] = this.members.map(({ host, peerPort }) => ({ host, port: peerPort }))
+    }
   }
 
   get initialCluster() {
