@@ -61,11 +61,13 @@ export async function visitEveryRoute(url: string, dnsPort: number, dispatcher: 
   for (const target of ['/v2/keys/none', '/muster/v1/user', '/metrics', '/v1/catalog/services'])
     await visit('GET', target, AS_HOLDER)
   for (const [name, body] of POSTS) await visit('POST', `/muster/v1/${name}`, AS_ROOT, body)
-  const resolver = new Resolver({ timeout: DNS_MS_MAX, tries: 3 })
-  resolver.setServers([`127.0.0.1:${dnsPort}`])
-  const ask = (name: string, type: string) =>
-    resolver
+  const ask = (name: string, type: string) => {
+    // One for each query: after a quick answer, a resolver ignores `timeout` and gives up within seconds.
+    const resolver = new Resolver({ timeout: DNS_MS_MAX, maxTimeout: DNS_MS_MAX, tries: 3 })
+    resolver.setServers([`127.0.0.1:${dnsPort}`])
+    return resolver
       .resolve(name, type)
       .catch(({ code }) => assert.match(code, /^E(NOTFOUND|NODATA|SERVFAIL)$/, `${name}: ${code}`))
+  }
   await Promise.all([...NAMES, ...SKYDNS_NAMES].flatMap((name) => ['A', 'SRV', 'TXT'].map((type) => ask(name, type))))
 }

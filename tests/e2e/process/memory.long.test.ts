@@ -11,10 +11,16 @@ test.for(Object.keys(SHAPES).filter((name) => name !== '2 MB'))(
   'members filled with keys of shape "%s" stay within their memory limit and cause no leader election',
   { timeout: 900_000 },
   async (shape) => {
-    // As capacity.md advises for so many directories.
-    const args = shape === 'directories' && availableParallelism() < 4 ? ['--election-timeout=2000'] : []
-    const { peakBytes, lostTerms } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape], args)
+    // As capacity.md advises for members that share cores.
+    const args = availableParallelism() < 4 ? ['--election-timeout=2000'] : []
+    const { peakBytes, lostTerms, outputs } = await runMemoryTrial(
+      await scratchDir(),
+      MEMORY_BYTES,
+      SHAPES[shape],
+      args,
+    )
     expect(Math.max(...Object.values(peakBytes))).toBeLessThan(MEMORY_BYTES)
-    expect(lostTerms).toBe(0)
+    // The audit lines of a role are long, and say nothing about elections.
+    expect(lostTerms, outputs.join('\n').replaceAll(/^.* audit=role.*\n/gm, '')).toBe(0)
   },
 )
