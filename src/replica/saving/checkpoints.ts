@@ -45,8 +45,8 @@ export class Checkpoints {
   #bytes = 0
   #inProgress = 0
   #waiting: (() => void)[] = []
-  /** Those who wait for a repair. Unlike the others, they keep waiting while it is deferred. */
-  #waitingForFull: (() => void)[] = []
+  /** Unlike the others, these callers keep waiting while the checkpoint is deferred. */
+  #waitingForRepair: (() => void)[] = []
   #dueRepair: RepairReason | undefined
   /** A checkpoint was due while the disk had no space for it. */
   #isDeferred = false
@@ -82,7 +82,7 @@ export class Checkpoints {
    * since a member must be able to stop on a full disk.
    */
   request(done: () => void, repair?: RepairReason): void {
-    if (repair !== undefined) this.#waitingForFull.push(done)
+    if (repair !== undefined) this.#waitingForRepair.push(done)
     else this.#waiting.push(done)
     if (this.#dueRepair !== 'damage') this.#dueRepair = repair ?? this.#dueRepair
   }
@@ -115,7 +115,7 @@ export class Checkpoints {
       return undefined
     }
     if (capacity === 'keysOnly') store.history.clearUpTo(store.storeIndex)
-    const waitingForFull = this.#waitingForFull.splice(0)
+    const waitingForRepair = this.#waitingForRepair.splice(0)
     const freesSpace = capacity !== 'enough'
     const data = store.captureCheckpoint(isRepair || freesSpace)
     const keptBounds = capacity === 'keysOnly' ? NO_HISTORY : data.retentionBounds
@@ -128,7 +128,7 @@ export class Checkpoints {
       retentionBounds: keptBounds,
       membership,
       freesSpace,
-      onFinished: (isSaved) => this.#onFinished(data, isRepair, isSaved, { waiting, waitingForFull }),
+      onFinished: (isSaved) => this.#onFinished(data, isRepair, isSaved, { waiting, waitingForRepair }),
     }
   }
 
@@ -149,20 +149,20 @@ export class Checkpoints {
     { stateMeta, markSaved }: Omit<Checkpoint, 'membership'>,
     isRepair: boolean,
     isSaved: boolean,
-    { waiting, waitingForFull }: Record<'waiting' | 'waitingForFull', (() => void)[]>,
+    { waiting, waitingForRepair }: Record<'waiting' | 'waitingForRepair', (() => void)[]>,
   ): void {
     this.#inProgress -= 1
     markSaved()
     if (!isSaved) {
       this.#dueRepair = 'damage'
       this.#waiting.push(...waiting)
-      this.#waitingForFull.push(...waitingForFull)
+      this.#waitingForRepair.push(...waitingForRepair)
       return
     }
     const { appliedIndex: index, appliedTerm: term, stampMs } = stateMeta
     this.#savedIndex = Math.max(this.#savedIndex, index)
     // Only a repair drops the log. A follower that is short of space can catch up from the log, but not from a snapshot.
     if (isRepair) this.#fullCheckpoint = { index, term, stampMs }
-    for (const done of [...waiting, ...waitingForFull]) done()
+    for (const done of [...waiting, ...waitingForRepair]) done()
   }
 }

@@ -48,7 +48,7 @@ export function instancesToHold(
   // Hold a previously held instance again. Otherwise each renewal that gets through during an outage would cost the service an instance.
   // New ids do not qualify, since a crash loop would accumulate them.
   const isRepeatOutage = ({ lease }: LapsedInstance): boolean => lease.wasHeld && held.length > 0
-  // An instance that was nearly overdue may be the reason for another's hold. It must be held too, even if the other's own TTL has ended.
+  // A nearly overdue instance counts towards the holds of others. So hold it too once it is overdue, even if their own TTLs have ended.
   const heldDeadlineMs = held.reduce((latest, { lease }) => Math.max(latest, lease.unheldDeadlineMs), 0)
   const stoppedWithHeld = ({ lease }: LapsedInstance): boolean =>
     held.length > 0 && lease.nearlyOverdueAfterMs < heldDeadlineMs
